@@ -42,6 +42,7 @@ import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.HealthOverrideRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.catalog.origin.OriginOwnerRepository;
 import io.kintsugi.catalog.origin.OriginRepository;
 import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
 import io.kintsugi.catalog.recovery.SnapshotRepository;
@@ -49,6 +50,7 @@ import io.kintsugi.catalog.scan.PackScanRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.catalog.scan.ScanRepository;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -247,6 +249,10 @@ public final class CatalogVerticle extends VerticleBase {
         .withMode(Mode.JOURNAL_ASYNC)
         .handle(CatalogOriginContract.SAVE_ORIGIN_ROW, origins::save);
     registerOriginRegistry(dispatcher, db, countDb);
+    // Heartbeats use the lookup pool, so that slow background queries cannot delay them.
+    var owners = new OriginOwnerRepository(lookupDb);
+    dispatcher.handle(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, owners::list);
+    dispatcher.handle(CatalogDirectoryContract.CLAIM_ORIGINS, owners::claim);
     registerTrees(dispatcher, db);
     return origins.initializeCluster().compose(_ -> env.bus().registered());
   }

@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginHealthContract;
@@ -37,12 +38,12 @@ import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.S3DriverFactory;
 import io.kintsugi.origin.placement.PoolManager;
 import io.kintsugi.origin.registry.CredentialReloader;
+import io.kintsugi.origin.registry.OriginDirectory;
 import io.kintsugi.origin.registry.OriginPreflightCheck;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginRelocator;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.kintsugi.origin.registry.RegistryRequestHandler;
-import io.kintsugi.origin.registry.UnconfiguredOriginCheck;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
@@ -51,6 +52,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -69,6 +71,7 @@ public final class OriginVerticle extends VerticleBase {
   private final DriverFactory driverFactory;
   private final Map<String, OriginState> states = new TreeMap<>();
   private @Nullable OriginRegistry originRegistry;
+  private @Nullable OriginDirectory originDirectory;
   private boolean allUnhealthy;
 
   public OriginVerticle() {
@@ -106,29 +109,51 @@ public final class OriginVerticle extends VerticleBase {
             },
             onStateChanged);
     originRegistry = registry;
-    return UnconfiguredOriginCheck.run(env, originConfig.origins())
-        .compose(_ -> registry.start(originConfig.origins()))
+    var directory = new OriginDirectory(env, vertx, config(), registry, onStateChanged);
+    originDirectory = directory;
+    return directory
+        .start(originConfig.origins())
         .compose(_ -> {
-          requireMatchingKey(registry.shardStates());
+          requireMatchingKey(
+              registry.shardStates().stream()
+                  .filter(origin -> env.node().equals(origin.node()))
+                  .toList());
           var views = new OriginViewBuilder(env, registry, onStateChanged);
           var pool = new PoolManager(env, originConfig.pool(), registry, views);
           var preflightCheck =
               new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
-          new RegistryRequestHandler(env, registry, preflightCheck, views).registerHandlers();
+          new RegistryRequestHandler(env, registry, directory, preflightCheck, views)
+              .registerHandlers();
           views.start();
           pool.start();
           new OriginRelocator(env, registry).start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
-          env.every(RELOAD_INTERVAL, () -> reload(env, registry, credentialReloader));
+          env.every(RELOAD_INTERVAL, () -> reload(env, directory, credentialReloader));
           env.bus()
               .subscribe(
                   CatalogJournalContract.FENCE_CHANGED,
-                  _ -> reload(env, registry, credentialReloader));
+                  _ -> reload(env, directory, credentialReloader));
+          env.bus()
+              .subscribe(
+                  OriginContract.DIRECTORY_CHANGED,
+                  change -> {
+                    if (!change.node().equals(env.node())) {
+                      directory.heartbeatQuietly();
+                      if (change.reconfigured()) {
+                        reload(env, directory, credentialReloader);
+                      }
+                    }
+                  });
           onStateChanged.run();
           return env.bus().registered();
         });
+  }
+
+  @Override
+  public Future<?> stop() {
+    return originDirectory == null ? Future.succeededFuture() : originDirectory.stop();
   }
 
   /// Fails startup if the cluster key is wrong. If the key verifies any marker, it is correct and
@@ -156,12 +181,12 @@ public final class OriginVerticle extends VerticleBase {
   /// Ignores a fenced catalog: its definitions may be outdated, and a rebuild must not lose the
   /// origins that it is reading.
   private static void reload(
-      RuntimeEnvironment env, OriginRegistry registry, CredentialReloader credentialReloader) {
+      RuntimeEnvironment env, OriginDirectory directory, CredentialReloader credentialReloader) {
     credentialReloader.checkAll();
     env.bus()
         .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
         .compose(
-            cluster -> cluster.fenceCode() == null ? registry.reload() : Future.succeededFuture())
+            cluster -> cluster.fenceCode() == null ? directory.reload() : Future.succeededFuture())
         .onFailure(cause ->
             LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
   }
@@ -213,6 +238,9 @@ public final class OriginVerticle extends VerticleBase {
           state.writable(),
           state.reason());
       env.bus().publish(topic, state);
+      if (originDirectory != null && env.node().equals(state.node())) {
+        originDirectory.reportStateChange();
+      }
     }
   }
 
@@ -236,6 +264,8 @@ public final class OriginVerticle extends VerticleBase {
         && a.marker() == b.marker()
         && a.writable() == b.writable()
         && a.domain().equals(b.domain())
+        && Objects.equals(a.node(), b.node())
+        && Objects.equals(a.zone(), b.zone())
         && a.priority() == b.priority()
         && a.flags().equals(b.flags())
         && String.valueOf(a.safeModeReason()).equals(String.valueOf(b.safeModeReason()))

@@ -106,6 +106,7 @@ public final class OriginFixture {
   final List<Damage> damages = new CopyOnWriteArrayList<>();
   final OriginFakeSessions sessions = new OriginFakeSessions();
   final OriginFakeRegistry registry = new OriginFakeRegistry(rows);
+  final OriginFakeDirectory originDirectory = new OriginFakeDirectory();
   public volatile boolean catalogEmpty = true;
   volatile boolean refuseSaves;
   volatile boolean journalRepairFails;
@@ -138,6 +139,7 @@ public final class OriginFixture {
       bus.handle(CatalogOriginContract.SAVE_ORIGIN_ROW, this::save);
       bus.subscribe(OriginContract.ORIGIN_CHANGED, changes::add);
       registry.registerHandlers(bus);
+      originDirectory.registerHandlers(bus);
       bus.handle(
           JournalContract.REPAIR,
           _ ->

@@ -27,6 +27,10 @@ public final class OriginContract {
   public static final Topic<SpaceExhausted> SPACE_EXHAUSTED =
       new Topic<>("origin.event.space-exhausted.v1", SpaceExhausted.class);
 
+  /// Prompts the other nodes to read the origin directory before their next heartbeat.
+  public static final Topic<DirectoryChanged> DIRECTORY_CHANGED =
+      new Topic<>("origin.event.directory-changed.v1", DirectoryChanged.class);
+
   /// Published by watched origins. Events are hints: they can be stale or lost.
   public static final Topic<FilesChanged> FILES_CHANGED =
       new Topic<>("origin.event.files-changed.v1", FilesChanged.class);
@@ -110,6 +114,11 @@ public final class OriginContract {
     }
   }
 
+  /// A change in the origin directory.
+  ///
+  /// @param reconfigured whether definitions or drains changed, and not only states
+  public record DirectoryChanged(String node, boolean reconfigured) {}
+
   public record ListOrigins() {}
 
   public record Origins(List<OriginState> origins) {
@@ -133,6 +142,8 @@ public final class OriginContract {
   /// @param safeModeReason why shard writes and deletions are blocked, or null if they are not
   /// @param flags any of `hung`, `full`, `read-only`, `misconfigured` and `draining`
   /// @param device the device that stores a shard origin, or null if unknown
+  /// @param node the node that hosts the origin, or null if there is none
+  /// @param zone the zone label of that node, or null
   public record OriginState(
       String id,
       OriginKind kind,
@@ -153,7 +164,9 @@ public final class OriginContract {
       @Nullable String reason,
       @Nullable String safeModeReason,
       List<String> flags,
-      @Nullable String device) {
+      @Nullable String device,
+      @Nullable String node,
+      @Nullable String zone) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -205,7 +218,40 @@ public final class OriginContract {
           reason,
           safeModeReason,
           flags,
+          null,
+          null,
           null);
+    }
+
+    public OriginState withHost(@Nullable String newNode, @Nullable String newZone) {
+      return new OriginState(
+          id,
+          kind,
+          path,
+          domain,
+          priority,
+          health,
+          marker,
+          incarnation,
+          writable,
+          totalBytes,
+          freeBytes,
+          freeInodes,
+          latencyP50Millis,
+          latencyP99Millis,
+          consecutiveFailures,
+          lastCheck,
+          reason,
+          safeModeReason,
+          flags,
+          device,
+          newNode,
+          newZone);
+    }
+
+    /// Returns the node whose loss takes this origin with it, or null for a shared origin.
+    public @Nullable String attachedNode() {
+      return kind.isShared() ? null : node;
     }
 
     /// Returns whether the origin passed its ownership check.

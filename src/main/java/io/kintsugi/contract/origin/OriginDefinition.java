@@ -67,6 +67,25 @@ public record OriginDefinition(
     return toBuilder().role(newRole).build();
   }
 
+  /// Returns this definition under another id. A default failure domain follows the id.
+  public OriginDefinition withId(String newId) {
+    return new OriginDefinition(
+        newId,
+        kind,
+        settings,
+        priority,
+        domain.equals(id) ? newId : domain,
+        enabled,
+        readEnabled,
+        writeEnabled,
+        reserveBytes,
+        capacityBytes,
+        costPerGb,
+        sizeThresholdBytes,
+        weight,
+        role);
+  }
+
   public Builder toBuilder() {
     return new Builder(this);
   }

@@ -42,6 +42,11 @@ public enum OriginKind implements LabeledEnum {
     return label();
   }
 
+  /// Returns whether every node can reach such an origin. A local disk fails with its node.
+  public boolean isShared() {
+    return this != LOCAL;
+  }
+
   public List<String> requiredSettings() {
     return splitNames(required);
   }

@@ -61,7 +61,15 @@ public final class OriginRegistryContract {
     }
   }
 
-  public record CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {}
+  /// A new origin.
+  ///
+  /// @param node the node that has the disk, or null for the node that receives the request
+  public record CreateOrigin(
+      OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {
+    public CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {
+      this(definition, credentials, null);
+    }
+  }
 
   /// A partial update of an origin. Null fields are unchanged.
   ///

@@ -183,7 +183,9 @@ public final class OriginHealthTracker {
         reason(),
         capabilities.safeModeReason(),
         flags,
-        device);
+        device,
+        null,
+        null);
   }
 
   public OriginHealth report(OriginState state) {

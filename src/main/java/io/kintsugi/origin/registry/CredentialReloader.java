@@ -42,7 +42,7 @@ public final class CredentialReloader {
   public void checkAll() {
     for (var entry : registry.entries()) {
       var definition = entry.definition();
-      if (definition.enabled()) {
+      if (definition.enabled() && entry.isHostedHere()) {
         vertx
             .executeBlocking(() -> fingerprintFiles(definition), false)
             .onSuccess(fingerprints -> reopenIfNeeded(entry, fingerprints));

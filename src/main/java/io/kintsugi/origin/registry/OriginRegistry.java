@@ -40,14 +40,16 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Holds the origins of this node and deploys a host verticle for each enabled one. Definitions
-/// come from the configuration file and from the catalog, which takes precedence.
+/// Holds all origins of the cluster and deploys a host verticle for each enabled one that this node
+/// owns. Definitions come from the configuration file and from the catalog, which takes precedence.
+/// [OriginDirectory] assigns the owners.
 public final class OriginRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(OriginRegistry.class);
 
@@ -95,7 +97,8 @@ public final class OriginRegistry {
   public Map<String, OriginDefinition> shardDefinitions() {
     return entries.values().stream()
         .filter(entry -> !entry.definition().holdsFiles())
-        .collect(Collectors.toMap(e -> e.definition().id(), OriginRegistryEntry::definition));
+        .collect(
+            Collectors.toMap(e -> e.definition().id(), OriginRegistryEntry::effectiveDefinition));
   }
 
   /// Excludes file origins, which take no part in placement, scans or garbage collection.
@@ -127,7 +130,8 @@ public final class OriginRegistry {
     return entries.containsKey(id);
   }
 
-  /// Returns whether the configuration file defines the origin, so that a restart would restore it.
+  /// Returns whether this node's configuration defines the origin, so that a restart would restore
+  /// it.
   boolean isConfigured(String id) {
     return configuredIds.contains(id);
   }
@@ -138,11 +142,12 @@ public final class OriginRegistry {
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
-  /// Loads and deploys all origins. A runtime definition never fails startup, because it can only
-  /// be corrected on a running node.
-  public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+  /// Loads all definitions without deploying them.
+  ///
+  /// @param peerIds origins of other nodes, whose paths cannot overlap with those of this node
+  Future<Void> load(List<OriginDefinition> fromConfigFile, Set<String> peerIds) {
     return loadStored()
-        .compose(stored -> {
+        .map(stored -> {
           for (var definition : fromConfigFile) {
             configuredIds.add(definition.id());
             if (stored.removed().contains(definition.id())) {
@@ -154,15 +159,21 @@ public final class OriginRegistry {
           }
           stored.rows().forEach(this::applyStored);
           stored.drains().forEach(this::applyStored);
-          entries.values().forEach(entry -> requireNoOverlap(entry, stored));
-          return Future.all(entries.values().stream().map(this::deployAtStartup).toList())
-              .mapEmpty();
+          entries.values().forEach(entry -> requireNoOverlap(entry, stored, peerIds));
+          return null;
         });
+  }
+
+  /// Deploys this node's origins. A runtime definition never fails startup, because it can only be
+  /// corrected on a running node.
+  Future<Void> deployAll() {
+    return Future.all(entries.values().stream().map(this::deployAtStartup).toList()).mapEmpty();
   }
 
   /// Rejects a configuration file that exposes shards as user files or nests origins. An overlap
   /// between origins already in use only causes a warning.
-  private void requireNoOverlap(OriginRegistryEntry entry, StoredOrigins stored) {
+  private void requireNoOverlap(
+      OriginRegistryEntry entry, StoredOrigins stored, Set<String> peerIds) {
     var definition = entry.definition();
     if (entry.version() > 0) {
       return;
@@ -175,7 +186,8 @@ public final class OriginRegistry {
               + id
               + " holds shards and cannot become a file origin. Drain and remove it first.");
     }
-    for (var other : findOverlapping(definition)) {
+    for (var other :
+        findOverlapping(definition, other -> !peerIds.contains(other.definition().id()))) {
       var message = "%s overlaps %s".formatted(describe(definition), describe(other));
       if (definition.holdsFiles() ? !other.holdsFiles() : !initialized) {
         throw conflict("Cannot start: " + message + ". Give each origin a separate location.");
@@ -270,7 +282,7 @@ public final class OriginRegistry {
     }
   }
 
-  /// Deploys an origin that a rebuild has discovered, unless its definition is already known.
+  /// Registers an origin that a rebuild has discovered, unless its definition is already known.
   Future<Void> attach(DefinitionRow row) {
     var id = row.definition().id();
     var existing = entries.get(id);
@@ -287,7 +299,7 @@ public final class OriginRegistry {
   }
 
   /// Applies the changes that other nodes or a rebuild made in the catalog.
-  public Future<Void> reload() {
+  Future<Void> reload() {
     return loadStored()
         .compose(stored -> {
           var reopenById = new HashMap<String, Boolean>();
@@ -337,10 +349,10 @@ public final class OriginRegistry {
                 .noneMatch(row -> row.definition().id().equals(definition.id())));
   }
 
-  /// Opens a driver and deploys the host, unless the origin is disabled.
+  /// Opens a driver and deploys the host, unless the origin is disabled or another node owns it.
   Future<Void> deploy(OriginRegistryEntry entry) {
     var definition = entry.definition();
-    if (!definition.enabled()) {
+    if (!definition.enabled() || !entry.isHostedHere()) {
       return Future.succeededFuture();
     }
     return openDriver(definition, entry.credentials())
@@ -381,7 +393,7 @@ public final class OriginRegistry {
     entries.values().forEach(entry -> entry.setProbeInterval(interval));
   }
 
-  private Future<Void> redeploy(OriginRegistryEntry entry) {
+  Future<Void> redeploy(OriginRegistryEntry entry) {
     return undeploy(entry).compose(_ -> deploy(entry));
   }
 
@@ -403,6 +415,10 @@ public final class OriginRegistry {
     var entry = entries.remove(id);
     onStateChanged.run();
     return entry == null ? Future.succeededFuture() : undeploy(entry);
+  }
+
+  boolean isLocked(String id) {
+    return lockedIds.contains(id);
   }
 
   /// Runs a change to an origin, or fails with CONFLICT if another is in progress.
@@ -433,7 +449,13 @@ public final class OriginRegistry {
 
   /// Returns the other origins whose location equals, contains or is inside this one's.
   List<OriginDefinition> findOverlapping(OriginDefinition definition) {
+    return findOverlapping(definition, OriginRegistryEntry::isHostedHere);
+  }
+
+  private List<OriginDefinition> findOverlapping(
+      OriginDefinition definition, Predicate<OriginRegistryEntry> onThisNode) {
     return entries.values().stream()
+        .filter(entry -> entry.definition().kind().isShared() || onThisNode.test(entry))
         .map(OriginRegistryEntry::definition)
         .filter(other ->
             !other.id().equals(definition.id()) && DriverFactory.overlaps(other, definition))

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -13,8 +14,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// The registry's record of one origin: definition, credentials, deployment and last reported
-/// state.
+/// The registry's record of one origin: definition, credentials, owner, deployment and last
+/// reported state. The state of another node's origin comes from the origin directory.
 final class OriginRegistryEntry {
   private OriginDefinition definition;
   private OriginCredentials credentials = OriginCredentials.NONE;
@@ -25,6 +26,11 @@ final class OriginRegistryEntry {
   private SpaceUsage usage = SpaceUsage.NONE;
   private long version;
   private boolean draining;
+  private @Nullable String owner;
+  private @Nullable String zone;
+  private boolean hostedHere;
+  private @Nullable OriginReport peerReport;
+  private @Nullable OriginDefinition peerDefinition;
 
   /// Incremented on every deployment and undeployment.
   private int generation;
@@ -58,6 +64,7 @@ final class OriginRegistryEntry {
     definition = newDefinition;
     credentials = newCredentials;
     version = newVersion;
+    peerDefinition = null;
     var currentHost = host;
     int hostGeneration = generation;
     if (currentHost == null) {
@@ -71,6 +78,56 @@ final class OriginRegistryEntry {
           }
           return null;
         });
+  }
+
+  @Nullable String owner() {
+    return owner;
+  }
+
+  /// Returns whether this node owns the origin. No other node opens it.
+  boolean isHostedHere() {
+    return hostedHere;
+  }
+
+  /// Returns whether the origin's host can be expected to answer requests.
+  boolean isRunning() {
+    return hostedHere ? isDeployed() : peerReport != null && peerReport.state() != null;
+  }
+
+  void assignToThisNode(String node, @Nullable String nodeZone) {
+    owner = node;
+    zone = nodeZone;
+    hostedHere = true;
+    peerReport = null;
+  }
+
+  /// Records another node's ownership. `current` is false if its report has expired.
+  void assignToPeer(String node, OriginReport report, boolean current) {
+    owner = node;
+    zone = report.zone();
+    hostedHere = false;
+    deployFailure = null;
+    peerReport = current ? report : null;
+    // Only the owner can resolve a local path, or knows its own configuration file.
+    if (report.version() == version && (version == 0 || !definition.kind().isShared())) {
+      peerDefinition = report.definition();
+    }
+  }
+
+  void clearOwner() {
+    owner = null;
+    zone = null;
+    hostedHere = false;
+    peerReport = null;
+  }
+
+  /// Returns the definition that the origin's owner uses.
+  OriginDefinition effectiveDefinition() {
+    return hostedHere || peerDefinition == null ? definition : peerDefinition;
+  }
+
+  OriginReport toReport(@Nullable String configuredId, @Nullable String nodeZone) {
+    return new OriginReport(definition, version, configuredId, nodeZone, state, deployFailure);
   }
 
   void setProbeInterval(Duration interval) {
@@ -136,9 +193,10 @@ final class OriginRegistryEntry {
 
   /// Returns the host's state with the capacity limit, write setting and drain applied.
   OriginState effectiveState() {
-    var reported = state;
+    var definition = effectiveDefinition();
+    var reported = hostedHere ? state : peerReport == null ? null : peerReport.state();
     if (reported == null) {
-      return undeployedState();
+      return undeployedState(definition).withHost(owner, zone);
     }
     long capacity = definition.capacityBytes();
     long total = capacity > 0 ? Math.min(capacity, reported.totalBytes()) : reported.totalBytes();
@@ -178,14 +236,19 @@ final class OriginRegistryEntry {
         reason,
         reported.safeModeReason(),
         flags,
-        reported.device());
+        reported.device(),
+        owner,
+        zone);
   }
 
-  private OriginState undeployedState() {
+  private OriginState undeployedState(OriginDefinition definition) {
     var reason = definition.enabled() ? "the origin has not started yet" : "the origin is disabled";
     var flags = new ArrayList<String>();
-    if (deployFailure != null) {
+    var failure = peerReport == null ? deployFailure : peerReport.startFailure();
+    if (failure != null) {
       flags.add(OriginState.MISCONFIGURED);
+    } else if (definition.enabled() && !hostedHere && peerReport == null) {
+      failure = owner == null ? "no node hosts the origin" : "node " + owner + " is not responding";
     }
     if (draining) {
       flags.add(OriginState.DRAINING);
@@ -196,7 +259,7 @@ final class OriginRegistryEntry {
         DriverFactory.location(definition),
         definition.domain(),
         definition.priority(),
-        deployFailure == null ? HealthStatus.UNKNOWN : HealthStatus.UNHEALTHY,
+        failure == null ? HealthStatus.UNKNOWN : HealthStatus.UNHEALTHY,
         MarkerState.UNREADABLE,
         null,
         false,
@@ -207,7 +270,7 @@ final class OriginRegistryEntry {
         0,
         0,
         Instant.EPOCH,
-        deployFailure == null ? reason : deployFailure,
+        failure == null ? reason : failure,
         null,
         flags);
   }

@@ -177,7 +177,7 @@ public final class OriginViewBuilder {
   }
 
   private Future<IoCounters> fetchIoCounters(OriginRegistryEntry entry) {
-    return entry.isDeployed()
+    return entry.isRunning()
         ? env.bus()
             .request(
                 OriginRegistryContract.GET_IO_COUNTERS.at(entry.definition().id()),
@@ -189,7 +189,7 @@ public final class OriginViewBuilder {
 
   private static OriginView toView(
       OriginRegistryEntry entry, IoCounters counters, Map<String, DrainView> drains) {
-    var definition = entry.definition();
+    var definition = entry.effectiveDefinition();
     return new OriginView(
         definition,
         entry.effectiveState(),

@@ -31,6 +31,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.DriverFactory;
@@ -39,42 +40,88 @@ import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Handles operator requests to add, change, drain, rebalance and remove origins.
+/// Handles operator requests to add, change, drain, rebalance and remove origins. Requests that
+/// must open an origin are forwarded to its node.
 public final class RegistryRequestHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RegistryRequestHandler.class);
+  private static final String NODE_PREFIX = "node:";
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
+  private final OriginDirectory directory;
   private final OriginPreflightCheck preflightCheck;
   private final OriginViewBuilder views;
 
   public RegistryRequestHandler(
       RuntimeEnvironment env,
       OriginRegistry registry,
+      OriginDirectory directory,
       OriginPreflightCheck preflightCheck,
       OriginViewBuilder views) {
     this.env = env;
     this.registry = registry;
+    this.directory = directory;
     this.preflightCheck = preflightCheck;
     this.views = views;
   }
 
   public void registerHandlers() {
     var bus = env.bus();
-    bus.handle(OriginRegistryContract.CREATE_ORIGIN, this::create);
-    bus.handle(OriginRegistryContract.CHANGE_ORIGIN, this::change);
-    bus.handle(OriginRegistryContract.REMOVE_ORIGIN, this::remove);
-    bus.handle(OriginRegistryContract.DRAIN_ORIGIN, this::drain);
+    handleOnNode(OriginRegistryContract.CREATE_ORIGIN, CreateOrigin::node, this::create);
+    handleOnNode(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        request -> registry.require(request.originId()).owner(),
+        this::change);
+    bus.handle(OriginRegistryContract.REMOVE_ORIGIN, request -> reported(remove(request)));
+    bus.handle(OriginRegistryContract.DRAIN_ORIGIN, request -> reported(drain(request)));
     bus.handle(OriginRegistryContract.REBALANCE, this::rebalance);
     bus.handle(OriginRegistryContract.ATTACH_ORIGINS, this::attach);
   }
 
+  /// Handles a request on the node that `nodeOf` returns, or here if that is null.
+  private <Q extends Record> void handleOnNode(
+      RpcMethod<Q, OriginView> method,
+      Function<Q, @Nullable String> nodeOf,
+      Function<Q, Future<OriginView>> handler) {
+    var bus = env.bus();
+    bus.handle(method.at(NODE_PREFIX + env.node()), request -> reported(handler.apply(request)));
+    bus.handle(
+        method,
+        request -> {
+          var node = nodeOf.apply(request);
+          if (node == null || node.equals(env.node())) {
+            return reported(handler.apply(request));
+          }
+          return bus.request(method.at(NODE_PREFIX + node), request)
+              .recover(cause -> Future.failedFuture(describeForwardFailure(node, cause)))
+              .compose(view -> directory.reload().otherwiseEmpty().map(view));
+        });
+  }
+
+  private static KintsugiException describeForwardFailure(String node, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN)
+        ? KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "Node %s cannot handle the request: %s. Check that the node is running."
+                    .formatted(node, failure.text()),
+                FailureReason.ORIGIN)
+            .withCause(cause)
+        : failure;
+  }
+
+  private <T> Future<T> reported(Future<T> change) {
+    return change.onSuccess(_ -> directory.reportReconfiguration());
+  }
+
   private Future<EmptyResponse> attach(AttachOrigins request) {
     return Future.all(request.definitions().stream().map(registry::attach).toList())
+        .compose(_ -> directory.claimUnowned())
         .map(new EmptyResponse());
   }
 
@@ -112,11 +159,22 @@ public final class RegistryRequestHandler {
                               DriverFactory.location(definition));
                           return entry
                               .update(definition, request.credentials(), version)
-                              .compose(_ -> registry.deploy(entry, driver))
+                              .compose(_ -> directory.adopt(id))
+                              .onFailure(_ -> closeQuietly(driver))
+                              .compose(_ -> deployIfOwned(entry, driver))
                               .onFailure(cause ->
                                   entry.onDeployFailed(KintsugiException.from(cause).text()));
                         }))
                 .compose(_ -> views.build(id)));
+  }
+
+  /// Another node may have claimed a shared origin first.
+  private Future<Void> deployIfOwned(OriginRegistryEntry entry, StorageDriver driver) {
+    if (entry.isHostedHere()) {
+      return registry.deploy(entry, driver);
+    }
+    closeQuietly(driver);
+    return Future.succeededFuture();
   }
 
   private void closeQuietly(StorageDriver driver) {
@@ -209,7 +267,11 @@ public final class RegistryRequestHandler {
                     registry
                         .undeploy(entry)
                         .compose(_ -> entry.update(definition, credentials, version))
-                        .compose(_ -> registry.deploy(entry, driver))));
+                        .compose(_ ->
+                            entry.owner() == null
+                                ? directory.adopt(definition.id())
+                                : Future.succeededFuture())
+                        .compose(_ -> deployIfOwned(entry, driver))));
   }
 
   /// Requires a drain first, even if the origin is empty, because it could still receive writes.
@@ -219,12 +281,15 @@ public final class RegistryRequestHandler {
       return removeUnconfigured(request);
     }
     var entry = registry.require(id);
-    if (entry.definition().holdsFiles() && registry.isConfigured(id)) {
+    if (entry.definition().holdsFiles() && (registry.isConfigured(id) || entry.version() == 0)) {
       throw conflict(
           "Cannot remove origin " + id + ": it is defined in the configuration file",
           "Remove it from the file and restart, or disable it with enabled=false.");
     }
-    boolean initialized = entry.effectiveState().incarnation() != null;
+    // The disk of a node that is down reports no incarnation.
+    boolean initialized =
+        entry.effectiveState().incarnation() != null
+            || (!entry.isHostedHere() && !entry.definition().holdsFiles());
     if (initialized && !entry.isDraining() && !request.force()) {
       return views
           .build(id)

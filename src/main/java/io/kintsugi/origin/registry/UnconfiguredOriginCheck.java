@@ -14,19 +14,25 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Detects at startup shard origins that the catalog uses but that are no longer defined, in the
 /// configuration file or at runtime.
-public final class UnconfiguredOriginCheck {
+final class UnconfiguredOriginCheck {
   private static final Logger LOG = LoggerFactory.getLogger(UnconfiguredOriginCheck.class);
 
   private UnconfiguredOriginCheck() {}
 
   /// Warns about unconfigured origins. Fails with CONFLICT if the catalog has data and all its
   /// origins are unconfigured, which indicates a wrong or missing configuration file.
-  public static Future<Void> run(RuntimeEnvironment env, List<OriginDefinition> fromConfigFile) {
+  ///
+  /// @param expectedHere matches the origins that this node is expected to host
+  static Future<Void> run(
+      RuntimeEnvironment env,
+      List<OriginDefinition> fromConfigFile,
+      Predicate<String> expectedHere) {
     var bus = env.bus();
     var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
@@ -35,7 +41,8 @@ public final class UnconfiguredOriginCheck {
         .map(_ -> {
           var unconfigured = new TreeSet<String>();
           rows.result().rows().stream()
-              .filter(row -> row.state() == OriginLifecycle.READY)
+              .filter(
+                  row -> row.state() == OriginLifecycle.READY && expectedHere.test(row.originId()))
               .forEach(row -> unconfigured.add(row.originId()));
           int readyCount = unconfigured.size();
           fromConfigFile.forEach(definition -> unconfigured.remove(definition.id()));

@@ -144,21 +144,27 @@ public final class BucketResource {
     var byDevice = new TreeMap<String, List<OriginState>>();
     for (var origin : origins) {
       if (origin.owned() && origin.device() != null) {
-        byDevice.computeIfAbsent(origin.device(), _ -> new ArrayList<>()).add(origin);
+        // Device numbers are unique only within a node.
+        byDevice
+            .computeIfAbsent(origin.node() + " " + origin.device(), _ -> new ArrayList<>())
+            .add(origin);
       }
     }
     var shared = new ArrayList<JsonObject>();
-    byDevice.forEach((device, members) -> {
-      if (members.stream().map(OriginState::domain).distinct().count() > 1) {
-        var ids = members.stream().map(OriginState::id).sorted().toList();
-        var warning =
-            ("Origins %s share device %s; if it fails, all their shards are lost at once. Move them"
-                    + " to separate disks, or give them the same domain.")
-                .formatted(String.join(", ", ids), device);
-        shared.add(
-            new JsonObject().put("device", device).put("origins", ids).put("warning", warning));
-      }
-    });
+    byDevice
+        .values()
+        .forEach(members -> {
+          var device = members.getFirst().device();
+          if (members.stream().map(OriginState::domain).distinct().count() > 1) {
+            var ids = members.stream().map(OriginState::id).sorted().toList();
+            var warning =
+                ("Origins %s share device %s; if it fails, all their shards are lost at once. Move them"
+                        + " to separate disks, or give them the same domain.")
+                    .formatted(String.join(", ", ids), device);
+            shared.add(
+                new JsonObject().put("device", device).put("origins", ids).put("warning", warning));
+          }
+        });
     return shared;
   }
 

@@ -104,7 +104,8 @@ public final class OriginRegistryResource {
           var role = body.choice("role", OriginRole.class);
           return new CreateOrigin(
               change.applyTo(defaults).role(role).build(),
-              Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE));
+              Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
+              body.text("node"));
         });
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)

@@ -183,6 +183,8 @@ public final class PoolJsonMapper {
         .put("path", origin.path())
         .put("domain", origin.domain())
         .put("device", origin.device())
+        .put("node", origin.node())
+        .put("zone", origin.zone())
         .put("priority", origin.priority())
         .put("health", origin.health().label())
         .put("marker", origin.marker().label())

@@ -1,0 +1,66 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.bus.RpcMethod;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for the origin directory, which records the node that hosts each origin.
+public final class CatalogDirectoryContract {
+  public static final RpcMethod<ListOriginOwners, OriginOwners> LIST_ORIGIN_OWNERS =
+      new RpcMethod<>(
+          "catalog.call.list-origin-owners.v1", ListOriginOwners.class, OriginOwners.class);
+
+  public static final RpcMethod<ClaimOrigins, OriginOwners> CLAIM_ORIGINS =
+      new RpcMethod<>("catalog.call.claim-origins.v1", ClaimOrigins.class, OriginOwners.class);
+
+  public record ListOriginOwners() {}
+
+  /// A node's heartbeat. Claims or renews the listed origins, releases the node's other origins and
+  /// returns the whole directory. A claim on another node's origin is ignored, unless the origin is
+  /// shared and that node's report has expired.
+  ///
+  /// @param formerName an earlier name of the node, whose origins it inherits; usually null
+  /// @param ttlMillis how long the reports stay valid; 0 when the node stops
+  public record ClaimOrigins(
+      String node, @Nullable String formerName, List<OriginReport> reports, long ttlMillis) {
+    public ClaimOrigins {
+      reports = List.copyOf(reports);
+    }
+  }
+
+  /// What a node knows about an origin that it hosts or could host.
+  ///
+  /// @param version the version of the stored definition, or 0 for one from the configuration
+  /// @param configuredId the origin's id in the node's configuration, which may lack the node
+  ///   prefix; null if it is not configured there
+  /// @param zone the zone label of the node, or null
+  /// @param state null unless the origin is running
+  /// @param startFailure why the origin could not be started, or null
+  public record OriginReport(
+      OriginDefinition definition,
+      long version,
+      @Nullable String configuredId,
+      @Nullable String zone,
+      @Nullable OriginState state,
+      @Nullable String startFailure) {}
+
+  /// The directory, ordered by origin id.
+  public record OriginOwners(List<OriginOwner> owners) {
+    public OriginOwners {
+      owners = List.copyOf(owners);
+    }
+  }
+
+  /// An origin's owner and its last report.
+  ///
+  /// @param validMillis the remaining validity of the report by the database's clock; 0 if expired
+  public record OriginOwner(String node, OriginReport report, long validMillis) {
+    public String originId() {
+      return report.definition().id();
+    }
+  }
+
+  private CatalogDirectoryContract() {}
+}

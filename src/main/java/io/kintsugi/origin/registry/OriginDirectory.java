@@ -1,0 +1,400 @@
+package io.kintsugi.origin.registry;
+
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListOriginOwners;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwners;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.origin.config.DriverFactory;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Keeps the [OriginRegistry] in step with the origin directory in the catalog.
+///
+/// Every origin has one owner, the only node that opens it. With each heartbeat a node claims the
+/// origins that it can host, reports their states and reads the reports of the other nodes. A
+/// report expires after [#REPORT_TTL] by the database's clock, and its origin then counts as
+/// unhealthy. A local disk stays with its owner. A shared origin goes to the next node that claims
+/// it.
+public final class OriginDirectory {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginDirectory.class);
+
+  private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration REPORT_TTL = Duration.ofSeconds(8);
+  private static final Duration EXPIRY_CHECK_INTERVAL = Duration.ofMillis(500);
+  private static final long STOP_TIMEOUT_MILLIS = 1_000;
+
+  /// Nobody reads the reports of a node without a cluster, so they need not stay current.
+  private static final Duration STANDALONE_HEARTBEAT_INTERVAL = Duration.ofMinutes(1);
+
+  private final RuntimeEnvironment env;
+  private final OriginRegistry registry;
+  private final NodeIdentityFiles files;
+  private final boolean clustered;
+  private final @Nullable String zone;
+  private final Runnable onStateChanged;
+
+  /// The ids in this node's configuration, by origin id.
+  private final Map<String, String> configuredIds = new HashMap<>();
+
+  /// Disks without an owner that this node added, or on which it found the marker.
+  private final Set<String> adoptedIds = new HashSet<>();
+
+  /// The unexpired reports of other nodes, by origin id.
+  private final Map<String, PeerReport> peerReports = new HashMap<>();
+
+  /// Origins whose host must start or stop here once no other change to them is in progress.
+  private final Set<String> misplacedIds = new HashSet<>();
+
+  /// The hosts that are starting or stopping because their owner changed.
+  private final Set<Future<Void>> handovers = new HashSet<>();
+
+  private Future<Void> runningHeartbeat = Future.succeededFuture();
+  private @Nullable Promise<Void> nextHeartbeat;
+  private @Nullable String formerName;
+  private boolean started;
+  private boolean stopped;
+
+  private record PeerReport(OriginOwner owner, long expiresAtNanos) {}
+
+  /// @param config the verticle's configuration, with the optional keys `dataFolder` and `zone`
+  public OriginDirectory(
+      RuntimeEnvironment env,
+      Vertx vertx,
+      JsonObject config,
+      OriginRegistry registry,
+      Runnable onStateChanged) {
+    this.env = env;
+    this.registry = registry;
+    this.onStateChanged = onStateChanged;
+    files = new NodeIdentityFiles(vertx, config.getString("dataFolder"));
+    clustered = config.getBoolean("clustered", vertx.isClustered());
+    zone = config.getString("zone");
+  }
+
+  /// Claims and deploys this node's origins. Fails with CONFLICT, before it changes the directory,
+  /// if the configuration contradicts it.
+  public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+    var directory =
+        env.bus().request(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, new ListOriginOwners());
+    var recordedName = files.readNodeName();
+    return Future.all(directory, recordedName)
+        .compose(_ -> {
+          var owners = directory.result().owners();
+          formerName =
+              OriginOwnershipPolicy.formerName(
+                  env.node(), recordedName.result().orElse(null), clustered, owners);
+          return resolveIds(fromConfigFile, owners)
+              .compose(configured -> claimAtStartup(configured, owners));
+        })
+        .compose(_ ->
+            recordedName.result().equals(Optional.of(env.node()))
+                ? Future.succeededFuture()
+                : files.writeNodeName(env.node()))
+        .compose(_ -> registry.deployAll())
+        .compose(_ -> {
+          started = true;
+          env.every(
+              clustered ? HEARTBEAT_INTERVAL : STANDALONE_HEARTBEAT_INTERVAL,
+              this::heartbeatQuietly);
+          if (clustered) {
+            env.every(EXPIRY_CHECK_INTERVAL, this::expireReports);
+          }
+          return heartbeat().onSuccess(_ -> notifyPeers(false));
+        });
+  }
+
+  private boolean isOwn(OriginOwner owner) {
+    return owner.node().equals(env.node()) || owner.node().equals(formerName);
+  }
+
+  private Future<List<OriginDefinition>> resolveIds(
+      List<OriginDefinition> configured, List<OriginOwner> owners) {
+    var ids = configured.stream().map(OriginDefinition::id).collect(Collectors.toSet());
+    var resolved =
+        configured.stream()
+            .map(definition ->
+                resolveId(definition, ids, owners)
+                    .onSuccess(id -> configuredIds.put(id, definition.id()))
+                    .map(id -> DriverFactory.validateAndNormalize(definition.withId(id))))
+            .toList();
+    return Future.all(resolved).map(_ -> resolved.stream().map(Future::result).toList());
+  }
+
+  private Future<String> resolveId(
+      OriginDefinition definition, Set<String> ids, List<OriginOwner> owners) {
+    for (var owner : owners) {
+      if (isOwn(owner) && definition.id().equals(owner.report().configuredId())) {
+        return Future.succeededFuture(owner.originId());
+      }
+    }
+    return !clustered || definition.kind().isShared() || definition.holdsFiles()
+        ? Future.succeededFuture(definition.id())
+        : files
+            .readMarkerId(definition)
+            .map(markerId ->
+                OriginOwnershipPolicy.idOfUnlistedDisk(
+                    env.node(), definition.id(), markerId.orElse(null), ids));
+  }
+
+  private Future<Void> claimAtStartup(List<OriginDefinition> configured, List<OriginOwner> owners) {
+    var ofPeers = owners.stream().filter(owner -> !isOwn(owner)).toList();
+    OriginOwnershipPolicy.requireUnclaimed(configured, ofPeers);
+    var peerIds = ofPeers.stream().map(OriginOwner::originId).collect(Collectors.toSet());
+    var ownIds =
+        owners.stream().filter(this::isOwn).map(OriginOwner::originId).collect(Collectors.toSet());
+    return UnconfiguredOriginCheck.run(
+            env, configured, id -> clustered ? ownIds.contains(id) : !peerIds.contains(id))
+        .compose(_ -> registry.load(configured, peerIds))
+        .compose(_ -> {
+          adoptedIds.addAll(ownIds);
+          return adoptUnownedDisks(peerIds);
+        })
+        .compose(_ -> claim(REPORT_TTL))
+        .map(claimed -> {
+          // Another node may have claimed the same id in the meantime.
+          OriginOwnershipPolicy.requireUnclaimed(
+              configured, claimed.owners().stream().filter(owner -> !isOwn(owner)).toList());
+          if (formerName != null) {
+            LOG.info("Node renamed; origins inherited from={} to={}", formerName, env.node());
+            formerName = null;
+          }
+          apply(claimed, env.nanos());
+          return null;
+        });
+  }
+
+  /// Finds this node's disks among those that were added at run time and have no owner, as after a
+  /// catalog rebuild.
+  private Future<Void> adoptUnownedDisks(Set<String> excludedIds) {
+    var lookups = new ArrayList<Future<?>>();
+    for (var entry : registry.entries()) {
+      var definition = entry.definition();
+      if (entry.owner() == null && !canHost(entry) && !excludedIds.contains(definition.id())) {
+        lookups.add(
+            files
+                .readMarkerId(definition)
+                .onSuccess(id -> id.filter(definition.id()::equals).ifPresent(adoptedIds::add)));
+      }
+    }
+    return Future.all(lookups).mapEmpty();
+  }
+
+  private boolean canHost(OriginRegistryEntry entry) {
+    var id = entry.definition().id();
+    if (entry.isHostedHere() || configuredIds.containsKey(id)) {
+      return true;
+    }
+    return entry.version() > 0
+        && (!clustered || entry.definition().kind().isShared() || adoptedIds.contains(id));
+  }
+
+  /// Claims an origin that this node has just added to the registry. The caller deploys it.
+  Future<Void> adopt(String id) {
+    adoptedIds.add(id);
+    return heartbeat();
+  }
+
+  /// Applies the definitions and drains in the catalog, and claims new origins.
+  public Future<Void> reload() {
+    return registry.reload().compose(_ -> claimUnowned());
+  }
+
+  /// Completes once the origins without an owner that this node can host are running.
+  Future<Void> claimUnowned() {
+    return registry.entries().stream().allMatch(entry -> entry.owner() != null)
+        ? Future.succeededFuture()
+        : adoptUnownedDisks(Set.of())
+            .compose(_ -> heartbeat())
+            .compose(_ -> Future.join(List.copyOf(handovers)).otherwiseEmpty().mapEmpty());
+  }
+
+  /// Reports a changed state of one of this node's origins ahead of the next heartbeat.
+  public void reportStateChange() {
+    if (clustered && started) {
+      heartbeat().onSuccess(_ -> notifyPeers(false));
+    }
+  }
+
+  /// Makes the other nodes apply an operator's change now instead of with their next reload.
+  void reportReconfiguration() {
+    if (clustered) {
+      heartbeat().onComplete(_ -> notifyPeers(true));
+    }
+  }
+
+  private void notifyPeers(boolean reconfigured) {
+    env.bus()
+        .publish(OriginContract.DIRECTORY_CHANGED, new DirectoryChanged(env.node(), reconfigured));
+  }
+
+  public void heartbeatQuietly() {
+    heartbeat()
+        .onFailure(cause ->
+            LOG.debug("Origin heartbeat failed error={}", KintsugiException.from(cause).text()));
+  }
+
+  /// Completes after a heartbeat that started after this call. One runs at a time, and callers that
+  /// arrive meanwhile share the next.
+  private Future<Void> heartbeat() {
+    if (stopped) {
+      return Future.succeededFuture();
+    }
+    if (runningHeartbeat.isComplete() && nextHeartbeat == null) {
+      return sendHeartbeat();
+    }
+    var next = nextHeartbeat;
+    if (next == null) {
+      Promise<Void> queued = Promise.promise();
+      next = queued;
+      nextHeartbeat = queued;
+      runningHeartbeat.onComplete(_ -> {
+        nextHeartbeat = null;
+        heartbeat().onComplete(queued);
+      });
+    }
+    return next.future();
+  }
+
+  private Future<Void> sendHeartbeat() {
+    long sentAtNanos = env.nanos();
+    Promise<Void> done = Promise.promise();
+    runningHeartbeat = done.future();
+    claim(REPORT_TTL)
+        .<Void>map(directory -> {
+          apply(directory, sentAtNanos);
+          return null;
+        })
+        .onComplete(done);
+    return done.future();
+  }
+
+  private Future<OriginOwners> claim(Duration ttl) {
+    var reports =
+        registry.entries().stream()
+            .filter(this::canHost)
+            .map(entry -> entry.toReport(configuredIds.get(entry.definition().id()), zone))
+            .toList();
+    return env.bus()
+        .request(
+            CatalogDirectoryContract.CLAIM_ORIGINS,
+            new ClaimOrigins(env.node(), formerName, reports, ttl.toMillis()));
+  }
+
+  /// Lets this node's reports expire now, so that the other nodes stop using its disks.
+  public Future<?> stop() {
+    boolean announce = started && clustered;
+    stopped = true;
+    return announce
+        ? runningHeartbeat
+            .transform(_ -> claim(Duration.ZERO))
+            .onSuccess(_ -> notifyPeers(false))
+            .timeout(STOP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+            .otherwiseEmpty()
+        : Future.succeededFuture();
+  }
+
+  private void apply(OriginOwners directory, long readAtNanos) {
+    if (stopped) {
+      return;
+    }
+    var owners = new HashMap<String, OriginOwner>();
+    for (var owner : directory.owners()) {
+      owners.put(owner.originId(), owner);
+      // Definitions from the catalog arrive with the next reload.
+      if (!isOwn(owner) && owner.report().version() == 0 && !registry.contains(owner.originId())) {
+        registry.add(new OriginRegistryEntry(owner.report().definition(), 0));
+      }
+    }
+    peerReports.clear();
+    for (var entry : List.copyOf(registry.entries())) {
+      assign(entry, owners.get(entry.definition().id()), readAtNanos);
+    }
+    if (started) {
+      onStateChanged.run();
+    }
+  }
+
+  private void assign(OriginRegistryEntry entry, @Nullable OriginOwner owner, long readAtNanos) {
+    var id = entry.definition().id();
+    boolean wasHostedHere = entry.isHostedHere();
+    if (owner == null) {
+      forget(entry);
+    } else if (isOwn(owner)) {
+      entry.assignToThisNode(env.node(), zone);
+      adoptedIds.remove(id);
+    } else {
+      boolean current = clustered && owner.validMillis() > 0;
+      entry.assignToPeer(owner.node(), owner.report(), current);
+      if (current) {
+        peerReports.put(
+            id,
+            new PeerReport(
+                owner, readAtNanos + TimeUnit.MILLISECONDS.toNanos(owner.validMillis())));
+      }
+    }
+    if (started && wasHostedHere != entry.isHostedHere()) {
+      LOG.info("Origin owner changed origin={} node={}", id, entry.owner());
+      misplacedIds.add(id);
+    }
+    if (!registry.isLocked(id)
+        && misplacedIds.remove(id)
+        && entry.isDeployed() != entry.isHostedHere()) {
+      var handover = registry.runExclusive(id, () -> registry.redeploy(entry));
+      handovers.add(handover);
+      handover.onComplete(_ -> handovers.remove(handover));
+    }
+  }
+
+  /// Handles an origin that is not in the directory. One of this node's origins is missing only if
+  /// it is being removed, which a reload completes.
+  private void forget(OriginRegistryEntry entry) {
+    var id = entry.definition().id();
+    if (entry.isHostedHere()) {
+      return;
+    }
+    entry.clearOwner();
+    if (entry.version() == 0 && !configuredIds.containsKey(id)) {
+      registry.remove(id);
+    }
+  }
+
+  /// Runs independently of the heartbeat, which may be failing.
+  private void expireReports() {
+    long now = env.nanos();
+    var expired =
+        peerReports.values().stream()
+            .filter(report -> now - report.expiresAtNanos() >= 0)
+            .map(PeerReport::owner)
+            .toList();
+    for (var owner : expired) {
+      peerReports.remove(owner.originId());
+      if (registry.contains(owner.originId())) {
+        registry.require(owner.originId()).assignToPeer(owner.node(), owner.report(), false);
+      }
+    }
+    if (!expired.isEmpty()) {
+      onStateChanged.run();
+    }
+  }
+}

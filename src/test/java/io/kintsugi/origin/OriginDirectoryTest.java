@@ -1,0 +1,200 @@
+package io.kintsugi.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.testing.TopologyFixture;
+import io.vertx.core.Vertx;
+import io.vertx.junit5.VertxExtension;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests one node's origin feature against a directory that lists the origins of other nodes.
+@ExtendWith(VertxExtension.class)
+class OriginDirectoryTest {
+  @TempDir Path directory;
+  private OriginFixture fixture;
+
+  @BeforeEach
+  void setUp(Vertx vertx) throws Exception {
+    fixture =
+        new OriginFixture(vertx, directory)
+            .with("clustered", true)
+            .with("node", "a")
+            .with("dataFolder", directory.toString());
+  }
+
+  private OriginDefinition definition(String id, OriginKind kind) {
+    return OriginDefinition.of(id, kind, Map.of("path", fixture.root(id).toString()));
+  }
+
+  private void putPeer(OriginDefinition definition, long version, long validMillis) {
+    var state = TopologyFixture.disk(definition.id(), "b");
+    var report = new OriginReport(definition, version, null, "east", state, null);
+    fixture.originDirectory.owners.put(definition.id(), new OriginOwner("b", report, validMillis));
+    fixture.publish(OriginContract.DIRECTORY_CHANGED, new DirectoryChanged("b", true));
+  }
+
+  private List<String> ids() throws Exception {
+    return fixture.request(OriginContract.LIST_ORIGINS, new ListOrigins()).origins().stream()
+        .map(OriginState::id)
+        .toList();
+  }
+
+  @Test
+  void listsPeerDisksWithoutOpeningThem() throws Exception {
+    var disk = definition("b-disk", OriginKind.LOCAL);
+    fixture.registry.definitions.put(disk.id(), new DefinitionRow(disk, null, 1));
+    putPeer(disk, 1, 60_000);
+    putPeer(definition("b-other", OriginKind.LOCAL), 0, 60_000);
+
+    fixture.origin("disk").with("zone", "west").start();
+
+    assertThat(ids()).containsExactlyInAnyOrder("a-disk", "b-disk", "b-other");
+    assertThat(fixture.state("b-disk"))
+        .extracting(OriginState::online, OriginState::node, OriginState::zone)
+        .containsExactly(true, "b", "east");
+    assertThat(fixture.state("a-disk"))
+        .extracting(OriginState::online, OriginState::node, OriginState::zone, OriginState::domain)
+        .containsExactly(true, "a", "west", "a-disk");
+    assertThat(fixture.root("b-disk")).doesNotExist();
+    assertThat(fixture.root("b-other")).doesNotExist();
+  }
+
+  @Test
+  void peerDiskBecomesUnhealthyWhenItsReportCannotBeRenewed() throws Exception {
+    fixture.start();
+    putPeer(definition("b-disk", OriginKind.LOCAL), 0, 1_500);
+    await().until(() -> ids().contains("b-disk"));
+
+    fixture.originDirectory.unavailable = true;
+
+    await()
+        .until(() ->
+            fixture.changes.stream().anyMatch(state -> state.health() == HealthStatus.UNHEALTHY));
+    assertThat(fixture.state("b-disk").writable()).isFalse();
+    assertThat(fixture.state("b-disk").reason()).isEqualTo("node b is not responding");
+  }
+
+  @Test
+  void nodeWithoutDisksStartsWhenObjectsExist() throws Exception {
+    fixture.catalogEmpty = false;
+    fixture.rows.put(
+        "b-disk",
+        new OriginRow(
+            "b-disk",
+            OriginKind.LOCAL,
+            "/b",
+            OriginLifecycle.READY,
+            "0".repeat(16),
+            OriginFixture.CREATED));
+    putPeer(definition("b-disk", OriginKind.LOCAL), 0, 60_000);
+
+    fixture.start();
+
+    assertThat(ids()).containsExactly("b-disk");
+  }
+
+  @Test
+  void rejectsDiskThatAnotherNodeOwns() throws Exception {
+    putPeer(definition("a-disk", OriginKind.LOCAL), 0, 0);
+
+    assertThatThrownBy(() -> fixture.origin("disk").start())
+        .hasMessageContaining("node b owns an origin with this id");
+    assertThat(fixture.originDirectory.owners.values())
+        .extracting(OriginOwner::node)
+        .containsExactly("b");
+    assertThat(fixture.root("disk")).doesNotExist();
+  }
+
+  @Test
+  void standaloneNodeKeepsItsOriginsWhenItIsRenamedAndJoinsACluster() throws Exception {
+    var first = fixture.with("clustered", false).origin("disk").start();
+    fixture.request(
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE));
+    fixture.stop(first);
+    fixture.catalogEmpty = false;
+    fixture.with("clustered", true).with("node", "renamed");
+    assertThatThrownBy(fixture::start).hasMessageContaining("belongs to node a");
+    fixture.originDirectory.owners.replaceAll(
+        (_, owner) -> new OriginOwner(owner.node(), owner.report(), 0));
+
+    fixture.start();
+
+    assertThat(ids()).containsExactlyInAnyOrder("disk", "added");
+    assertThat(fixture.state("added"))
+        .extracting(OriginState::online, OriginState::node)
+        .containsExactly(true, "renamed");
+  }
+
+  @Test
+  void recoversOwnershipFromMarkersAfterTheDirectoryIsLost() throws Exception {
+    var first = fixture.origin("disk").start();
+    fixture.request(
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE));
+    fixture.stop(first);
+    fixture.originDirectory.owners.clear();
+    fixture.registry.definitions.put(
+        "elsewhere", new DefinitionRow(definition("elsewhere", OriginKind.LOCAL), null, 1));
+
+    fixture.with("node", "renamed").start();
+
+    assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-disk", "added");
+    assertThat(fixture.state("elsewhere").reason()).isEqualTo("no node hosts the origin");
+  }
+
+  @Test
+  void takesOverSharedOriginOnlyAfterItsReportExpires() throws Exception {
+    var share = definition("nas", OriginKind.NFS);
+    fixture.registry.definitions.put("nas", new DefinitionRow(share, null, 1));
+    putPeer(share, 1, 60_000);
+    fixture.start();
+    assertThatThrownBy(() -> fixture.check("nas")).isInstanceOf(KintsugiException.class);
+
+    putPeer(share, 1, 0);
+
+    await().ignoreExceptions().until(() -> fixture.check("nas").id().equals("nas"));
+    assertThat(fixture.state("nas").node()).isEqualTo("a");
+
+    putPeer(share, 1, 60_000);
+
+    await()
+        .untilAsserted(() ->
+            assertThatThrownBy(() -> fixture.check("nas")).isInstanceOf(KintsugiException.class));
+  }
+
+  @Test
+  void creatingDiskOnUnreachableNodeFailsWithoutOpeningItHere() throws Exception {
+    fixture.start();
+    var request =
+        new CreateOrigin(definition("new", OriginKind.LOCAL), OriginCredentials.NONE, "b");
+
+    assertThatThrownBy(() -> fixture.request(OriginRegistryContract.CREATE_ORIGIN, request))
+        .hasMessageContaining("Node b cannot handle the request");
+    assertThat(fixture.root("new")).doesNotExist();
+  }
+}
