@@ -323,6 +323,7 @@ public final class CatalogVerticle extends VerticleBase {
     var buckets =
         new BucketRepository(
             db,
+            dispatcher.env().bus(),
             config.getInteger("originCount", 1),
             config.getString("poolStrategy", "RoundRobin"));
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);

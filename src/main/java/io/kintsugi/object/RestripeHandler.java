@@ -2,6 +2,7 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.PlacementHash;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
@@ -19,6 +20,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -51,7 +53,8 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Rewrites a segment in its bucket's layout, or with more replicas in a Replicated bucket.
+/// Rewrites a segment in its bucket's layout, spread over the nodes, or with more replicas in a
+/// Replicated bucket.
 ///
 /// The new segment has the same data and manifest, but a new layout and write id. It is read back
 /// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
@@ -106,15 +109,21 @@ final class RestripeHandler {
 
   /// In a Replicated bucket, counts the actual locations, because some replicas may have been
   /// dropped.
-  private static boolean isUnneeded(
-      RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
+  private boolean isUnneeded(RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
     var segment = request.segment();
     var layout = segment.layout();
     if (bucket.strategy() != PlacementStrategy.REPLICATED) {
-      return layout.equals(targetLayout);
+      return layout.equals(targetLayout) && !isConcentrated(segment);
     }
     return targetLayout.shards()
         <= (layout.k() == 1 ? segment.locations().size() : layout.shards());
+  }
+
+  /// Returns whether one node or zone holds too many shards, as after a single node became a
+  /// cluster.
+  private boolean isConcentrated(Segment segment) {
+    var holders = segment.locations().stream().map(ShardLocation::originId).toList();
+    return PoolTopology.of(readers.origins().all()).isConcentrated(segment.layout().m(), holders);
   }
 
   private Future<RestripeResult> selectOrigins(
@@ -129,13 +138,15 @@ final class RestripeHandler {
             : WriteId.parse(segment.writeId()).counter();
     var placeRequest =
         new PlacementRequest(
-            targetLayout.shards(),
-            List.of(),
-            redundancy.bucket().strategy(),
-            new StripeLayout(
-                    new ErasureGeometry(targetLayout.k(), targetLayout.m()), segment.sizeBytes())
-                .shardFileBytes(ESTIMATED_FOOTER_BYTES),
-            spread);
+                targetLayout.shards(),
+                List.of(),
+                redundancy.bucket().strategy(),
+                new StripeLayout(
+                        new ErasureGeometry(targetLayout.k(), targetLayout.m()),
+                        segment.sizeBytes())
+                    .shardFileBytes(ESTIMATED_FOOTER_BYTES),
+                spread)
+            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
     return context
         .env()
         .bus()
@@ -235,7 +246,7 @@ final class RestripeHandler {
   }
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.
-  private static Future<Segment> requireImproved(
+  private Future<Segment> requireImproved(
       RestripeSegment request, Bucket bucket, Segment rewritten) {
     return isUnneeded(request, bucket, rewritten.layout())
         ? Future.failedFuture(

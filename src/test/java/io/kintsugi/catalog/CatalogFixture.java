@@ -68,6 +68,9 @@ public final class CatalogFixture implements AutoCloseable {
   /// Failure domains by origin id. By default each origin has its own.
   final Map<String, String> domains = new ConcurrentHashMap<>();
 
+  /// Nodes by origin id. By default there are none.
+  final Map<String, String> nodes = new ConcurrentHashMap<>();
+
   private final AtomicLong counter = new AtomicLong(1);
   private final Queue<Connection> idleConnections = new ConcurrentLinkedQueue<>();
 
@@ -94,7 +97,9 @@ public final class CatalogFixture implements AutoCloseable {
   }
 
   private List<OriginState> origins() {
-    return IntStream.range(0, 16).mapToObj(i -> origin("o" + i)).toList();
+    return IntStream.range(0, 16)
+        .mapToObj(i -> origin("o" + i).withHost(nodes.get("o" + i), null))
+        .toList();
   }
 
   private OriginState origin(String id) {

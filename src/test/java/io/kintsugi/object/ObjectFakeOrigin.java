@@ -41,6 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /// An in-memory origin with fault injection.
 final class ObjectFakeOrigin {
@@ -85,6 +86,7 @@ final class ObjectFakeOrigin {
   final AtomicLong sentBytes = new AtomicLong();
   volatile Fault fault = Fault.NONE;
   volatile boolean selectable = true;
+  volatile @Nullable String group;
 
   /// Whether this origin supports packs.
   volatile boolean packs = true;
@@ -140,7 +142,7 @@ final class ObjectFakeOrigin {
   }
 
   OriginRef ref() {
-    return new OriginRef(id, incarnation);
+    return new OriginRef(id, incarnation, group);
   }
 
   OriginState state() {

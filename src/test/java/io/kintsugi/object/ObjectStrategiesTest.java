@@ -32,6 +32,27 @@ class ObjectStrategiesTest extends ObjectTestBase {
   }
 
   @ParameterizedTest
+  @ValueSource(ints = {SMALL, LARGE})
+  void acknowledgesOnlyCopiesOnMoreThanOneNode(int size) {
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
+    fixture.requiredAcks = 2;
+    for (int i = 0; i < fixture.origins.size(); i++) {
+      fixture.origins.get(i).group = i < 3 ? "a" : "b";
+    }
+    fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 4);
+    assertThat(put("spread", size).stream().filter(ShardLocation::durable)).hasSize(4);
+
+    fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 3);
+    var failure =
+        fixture.expectFailure(() ->
+            fixture.putAsync(
+                "k", ObjectFixture.randomBytes(1, size), size, WritePrecondition.NONE));
+
+    assertThat(failure.text()).contains("would not survive the loss of a node");
+    assertThat(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "k")).isNull();
+  }
+
+  @ParameterizedTest
   @ValueSource(ints = {0, SMALL, LARGE})
   @DisplayName("C1: Replicated stores a replica on every origin regardless of the layout")
   void replicatesToEveryOrigin(int size) {

@@ -8,6 +8,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -19,16 +20,20 @@ import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
@@ -49,12 +54,14 @@ public final class BucketRepository {
       @Nullable String versioning) {}
 
   private final Database db;
+  private final MessageBus bus;
   private final int originCount;
   private final String poolStrategy;
 
   /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
-  public BucketRepository(Database db, int originCount, String poolStrategy) {
+  public BucketRepository(Database db, MessageBus bus, int originCount, String poolStrategy) {
     this.db = db;
+    this.bus = bus;
     this.originCount = originCount;
     this.poolStrategy = poolStrategy;
   }
@@ -64,9 +71,29 @@ public final class BucketRepository {
     SqlIds.requireText("region", request.region());
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
+    return requestedOrClusterLayout(request)
+        .compose(given -> create(request, given.orElse(null), bucketClass));
+  }
+
+  /// Returns empty if the pool is on a single node, or the origin feature is not running.
+  private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
+    if (request.layout() != null) {
+      return Future.succeededFuture(Optional.of(request.layout()));
+    }
+    return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(pool -> PoolTopology.of(pool.origins()))
+        .otherwise(PoolTopology.FLAT)
+        .map(topology ->
+            topology.hasGroups()
+                ? Optional.of(topology.fit(BucketValidator.defaultLayout(topology.countDomains())))
+                : Optional.empty());
+  }
+
+  private Future<Bucket> create(
+      CreateBucket request, @Nullable ErasureLayout given, String bucketClass) {
     return db.inTransaction(tx ->
         TreeRepository.requireNameUnused(tx, request.name())
-            .compose(_ -> chooseLayout(tx, request.layout()))
+            .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .compose(rows ->
                 logChange(tx, requireInserted(rows, request.name()), ChangeKind.BUCKET_CREATED))

@@ -19,12 +19,14 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Computes how many more losses each bucket can tolerate (G5).
+/// Computes how many more losses of disks, nodes and zones each bucket can tolerate (G5).
 ///
 /// A shard counts if it is durable, has no reported damage, and its origin is reachable, ready and
 /// of the same incarnation. A segment counts as verified only if a deep scan or a heal has read all
@@ -130,6 +132,9 @@ public final class DurabilityReportQuery {
   private final RuntimeEnvironment env;
   private @Nullable Computation latest;
 
+  /// All origins as of the latest request, including those that are down.
+  private List<OriginState> pool = List.of();
+
   /// The last successful computation; cleared when the set of readable origins changes.
   private @Nullable Computation lastSuccessful;
 
@@ -157,6 +162,7 @@ public final class DurabilityReportQuery {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_ORIGINS_TIMEOUT_MILLIS)
         .compose(origins -> {
+          pool = origins.origins();
           var readableOrigins = filterReadable(origins);
           var cached = latest;
           if (cached == null
@@ -210,10 +216,18 @@ public final class DurabilityReportQuery {
     boolean distinctDomains = new HashSet<>(List.of(domains)).size() == domains.length;
     var rows = distinctDomains ? db.query(SQL, origins) : db.query(SQL_BY_DOMAIN, origins, domains);
     var unreachable = db.query(UNREACHABLE_ORIGINS, origins);
+    var byNode = queryTolerance(readableOrigins, OriginState::node);
+    var byZone = queryTolerance(readableOrigins, OriginState::zone);
     var computedAt = env.clock().instant();
     computation.report =
-        Future.all(rows, unreachable)
-            .map(_ -> toReport(rows.result(), unreachable.result(), computedAt))
+        Future.all(rows, unreachable, byNode, byZone)
+            .map(_ ->
+                toReport(
+                    rows.result(),
+                    unreachable.result(),
+                    byNode.result(),
+                    byZone.result(),
+                    computedAt))
             .onComplete(result -> {
               computation.durationNanos = env.nanos() - computation.startNanos;
               if (result.succeeded() && latest == computation) {
@@ -223,6 +237,47 @@ public final class DurabilityReportQuery {
     return computation.report;
   }
 
+  /// Returns, by bucket, how many nodes or zones the weakest object can lose. Empty unless the
+  /// pool's disks are in several. A shared or unlabelled origin counts as one of its own.
+  private Future<Map<String, Integer>> queryTolerance(
+      List<OriginState> readable, Function<OriginState, @Nullable String> labelOf) {
+    Function<OriginState, Optional<String>> unitOf =
+        origin ->
+            origin.attachedNode() == null
+                ? Optional.empty()
+                : Optional.ofNullable(labelOf.apply(origin));
+    if (pool.stream().map(unitOf).flatMap(Optional::stream).distinct().count() < 2) {
+      return Future.succeededFuture(Map.of());
+    }
+    Object ids = readable.stream().map(OriginState::id).toArray(String[]::new);
+    Object units =
+        readable.stream()
+            .map(origin ->
+                unitOf
+                    .apply(origin)
+                    .orElse(
+                        origin.attachedNode() == null
+                            ? "domain " + origin.domain()
+                            : "node " + origin.node()))
+            .toArray(String[]::new);
+    return db.query(SQL_BY_DOMAIN, ids, units)
+        .map(rows -> {
+          var tolerance = new HashMap<String, Integer>();
+          for (var row : rows) {
+            if (row.getLong("objects") > 0) {
+              tolerance.merge(row.getString("name"), redundancyOf(row), Math::min);
+            }
+          }
+          return tolerance;
+        });
+  }
+
+  /// An object without segments is unreadable.
+  private static int redundancyOf(Row row) {
+    var redundancy = row.getInteger("redundancy");
+    return redundancy == null ? -1 : Math.max(-1, redundancy);
+  }
+
   private static List<OriginState> filterReadable(Origins origins) {
     return origins.origins().stream().filter(OriginState::online).toList();
   }
@@ -230,7 +285,14 @@ public final class DurabilityReportQuery {
   /// An origin's identity changes when it is replaced or moved to another failure domain.
   private static Set<String> identities(List<OriginState> origins) {
     return origins.stream()
-        .map(origin -> origin.id() + "/" + origin.incarnation() + "/" + origin.domain())
+        .map(origin ->
+            String.join(
+                "/",
+                origin.id(),
+                origin.incarnation(),
+                origin.domain(),
+                origin.node(),
+                origin.zone()))
         .collect(Collectors.toSet());
   }
 
@@ -253,9 +315,7 @@ public final class DurabilityReportQuery {
       if (count == 0) {
         return;
       }
-      // An object without segments is unreadable.
-      int redundancy =
-          row.getInteger("redundancy") == null ? -1 : Math.max(-1, row.getInteger("redundancy"));
+      int redundancy = redundancyOf(row);
       objects += count;
       bytes += row.getLong("bytes");
       unverified += row.getLong("unverified");
@@ -267,7 +327,11 @@ public final class DurabilityReportQuery {
       }
     }
 
-    BucketDurability toDurability(String name, List<String> unreachable) {
+    BucketDurability toDurability(
+        String name,
+        List<String> unreachable,
+        @Nullable Integer nodeLosses,
+        @Nullable Integer zoneLosses) {
       boolean verified = objects > 0 && unverified == 0;
       return new BucketDurability(
           name,
@@ -277,12 +341,18 @@ public final class DurabilityReportQuery {
           objects == 0 ? layout.m() : minRedundancy,
           objectsByRedundancy,
           verified ? oldestVerified : null,
-          unreachable);
+          unreachable,
+          nodeLosses,
+          zoneLosses);
     }
   }
 
   private static DurabilityReport toReport(
-      RowSet<Row> rows, RowSet<Row> unreachableRows, Instant now) {
+      RowSet<Row> rows,
+      RowSet<Row> unreachableRows,
+      Map<String, Integer> nodeLosses,
+      Map<String, Integer> zoneLosses,
+      Instant now) {
     var unreachable = new HashMap<String, List<String>>();
     unreachableRows.forEach(
         row -> unreachable.put(row.getString("name"), List.of(row.getArrayOfStrings("origins"))));
@@ -296,7 +366,14 @@ public final class DurabilityReportQuery {
     long bytes = 0;
     for (var entry : totals.entrySet()) {
       var name = entry.getKey();
-      buckets.add(entry.getValue().toDurability(name, unreachable.getOrDefault(name, List.of())));
+      buckets.add(
+          entry
+              .getValue()
+              .toDurability(
+                  name,
+                  unreachable.getOrDefault(name, List.of()),
+                  nodeLosses.get(name),
+                  zoneLosses.get(name)));
       objects += entry.getValue().objects;
       bytes += entry.getValue().bytes;
     }

@@ -41,7 +41,7 @@ public final class BackfillEnqueuer {
       )\
       """;
 
-  /// Parameters: `$3` origins that are out, `$4` how many of them are needed, `$5` to `$7` the
+  /// Parameters: `$3` origins that are out, `$4` the independent failures, `$5` to `$7` the
   /// candidate origins. A failure domain is free if it has no shard of the segment, or only
   /// duplicates.
   private static final String SHARDS_TO_BACKFILL =
@@ -58,7 +58,8 @@ public final class BackfillEnqueuer {
 
               FROM page p JOIN location l USING (write_id) LEFT JOIN origin o USING (origin_id)
           ), lacking AS (
-            SELECT c.* FROM copy c
+            SELECT c.*, row_number() OVER (PARTITION BY c.write_id, c.shard_index) = 1 AS first_copy
+              FROM copy c
              WHERE c.valid AND c.is_out
                AND NOT EXISTS (SELECT FROM copy x WHERE x.write_id = c.write_id
                                   AND x.shard_index = c.shard_index AND x.valid AND NOT x.is_out)
@@ -74,7 +75,10 @@ public final class BackfillEnqueuer {
                      AND z.attempt_id <> x.attempt_id AND z.valid AND NOT z.is_out))
              GROUP BY k.write_id
           )
-          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id, k.m < $4 AS postponed,
+          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id,
+                 k.m < greatest($4::int,
+                                count(*) FILTER (WHERE k.first_copy)
+                                    OVER (PARTITION BY k.write_id)) AS postponed,
                  coalesce(f.domains, 0) > 0 AS has_free_domain
             FROM lacking k LEFT JOIN free f USING (write_id)
            ORDER BY k.write_id, k.shard_index

@@ -34,8 +34,8 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Enqueues segments whose layout differs from their bucket's, and replaces them with the rewritten
-/// segments.
+/// Enqueues segments whose layout differs from their bucket's or that are concentrated on one node,
+/// and replaces them with the rewritten segments.
 public final class RestripeRepository {
   /// SQL expression: the data shards that bucket `b` prescribes for segment `c`. Small segments are
   /// always replicated.
@@ -47,14 +47,30 @@ public final class RestripeRepository {
       "(b.strategy <> 'Replicated' AND (c.m <> b.m OR c.k <> " + TARGET_K + "))";
 
   /// SQL condition: enough failure domains in `target` have room for segment `c` in the layout of
-  /// bucket `b`.
+  /// bucket `b`, with at most `m` per placement group.
   public static final String LAYOUT_FITS =
       """
       %1$s + b.m <= (
-        SELECT count(DISTINCT y.domain) FROM target y
-         WHERE y.usable AND coalesce(y.available_bytes >= c.size_bytes / %1$s, true))
+        SELECT coalesce(sum(slots), 0) FROM (
+          SELECT least(count(DISTINCT y.domain),
+                       CASE WHEN y.group_name IS NOT NULL AND b.m > 0 THEN b.m END) AS slots
+            FROM target y
+           WHERE y.usable AND coalesce(y.available_bytes >= c.size_bytes / %1$s, true)
+           GROUP BY y.group_name) g)
       """
           .formatted(TARGET_K);
+
+  /// SQL condition: segment `c` would not survive the loss of a placement group. Duplicated shards
+  /// do not count, because a trim is cheaper than a rewrite.
+  private static final String IS_CONCENTRATED =
+      """
+      (c.m > 0 AND EXISTS (SELECT FROM target WHERE group_name IS NOT NULL) AND EXISTS (
+        SELECT FROM location x JOIN target y USING (origin_id)
+         WHERE x.write_id = c.write_id AND NOT EXISTS (
+           SELECT FROM location z WHERE z.write_id = x.write_id AND z.shard_index = x.shard_index
+                                    AND z.attempt_id <> x.attempt_id)
+         GROUP BY y.group_name HAVING count(*) > c.m))
+      """;
 
   /// SQL condition: all replicas are on writable origins, and another failure domain has capacity
   /// for one. A rewrite then increases the replica count.
@@ -76,15 +92,15 @@ public final class RestripeRepository {
   private static final String ENQUEUE =
       """
       WITH target AS MATERIALIZED (
-        SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[])
-                      AS s(origin_id, domain, usable, available_bytes)
+        SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[], $7::text[])
+                      AS s(origin_id, domain, usable, available_bytes, group_name)
       ), page AS MATERIALIZED (
         SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
       ), mismatched AS MATERIALIZED (
         SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
           FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
-         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s END
+         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s END
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
         SELECT write_id, 'relay', 0, 'Background', m FROM mismatched WHERE replicated OR fits
@@ -112,7 +128,7 @@ public final class RestripeRepository {
              (SELECT count(*) FROM mismatched WHERE fits AND NOT replicated)
         FROM page
       """
-          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS);
+          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS, IS_CONCENTRATED);
 
   private static final String LOCK_OLD =
       """
@@ -141,10 +157,14 @@ public final class RestripeRepository {
 
   /// Returns the columns of the `target` relation.
   public static UnnestParameters toParameters(List<CandidateOrigin> origins) {
-    var parameters = new UnnestParameters(TEXT, TEXT, BOOL, LONG);
+    var parameters = new UnnestParameters(TEXT, TEXT, BOOL, LONG, TEXT);
     for (var origin : origins) {
       parameters.add(
-          origin.originId(), origin.domain(), origin.writable(), origin.availableBytes());
+          origin.originId(),
+          origin.domain(),
+          origin.writable(),
+          origin.availableBytes(),
+          origin.group());
     }
     return parameters;
   }

@@ -15,18 +15,18 @@ import java.util.List;
 /// Finds the data on draining origins that the rest of the pool cannot take.
 public final class DrainObstacleQuery {
   /// Parameters: `$1` the draining origins, `$2` to `$5` the pool, `$6` the number of writable
-  /// failure domains, `$7` the minimum replica count. `leaving` omits segments that fit wherever
-  /// their other shards are, which normally is all of them.
+  /// failure domains, `$7` the minimum replica count, `$8` the placement groups. `leaving` omits
+  /// segments that fit wherever their other shards are, which on a single node normally is all.
   private static final String UNPLACEABLE =
       """
       WITH target AS MATERIALIZED (
-        SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $5::bigint[])
-                      AS s(origin_id, domain, usable, available_bytes)
+        SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $5::bigint[], $8::text[])
+                      AS s(origin_id, domain, usable, available_bytes, group_name)
       ), leaving AS MATERIALIZED (
         SELECT s.write_id, s.k, s.m, s.size_bytes, s.shard_bytes,
                array_agg(l.origin_id) AS origins, count(DISTINCT l.shard_index) AS shards
           FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id)
-         WHERE (s.k + s.m > $6::int
+         WHERE (s.k + s.m > $6::int OR EXISTS (SELECT FROM target WHERE group_name IS NOT NULL)
                 OR s.shard_bytes > (SELECT min(available_bytes) FROM target WHERE usable)) AND %s
          GROUP BY s.write_id
       )
@@ -36,10 +36,12 @@ public final class DrainObstacleQuery {
                   WHEN v.version_id IS NULL THEN 'OPEN_UPLOAD' ELSE 'LAYOUT' END AS kind
         FROM leaving c JOIN segment s USING (write_id) %s, unnest(c.origins) AS source(id)
        WHERE c.shards > (
-               SELECT count(DISTINCT f.domain) FROM target f
-                WHERE f.usable AND f.available_bytes >= c.shard_bytes AND f.domain NOT IN (
-                  SELECT y.domain FROM location x JOIN target y USING (origin_id)
-                   WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))
+               SELECT coalesce(sum(least(s.domains, %s)), 0) FROM (
+                 SELECT f.group_name, count(DISTINCT f.domain) AS domains FROM target f
+                  WHERE f.usable AND f.available_bytes >= c.shard_bytes AND f.domain NOT IN (
+                    SELECT y.domain FROM location x JOIN target y USING (origin_id)
+                     WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[]))
+                  GROUP BY f.group_name) s)
          AND NOT (v.version_id IS NOT NULL AND %s AND %s)
          AND NOT (b.strategy = 'Replicated' AND c.k = 1 AND $7::int <= $6::int) AND NOT (%s)
        GROUP BY b.bucket_id, kind ORDER BY b.name, kind
@@ -47,6 +49,7 @@ public final class DrainObstacleQuery {
           .formatted(
               DrainRepository.IS_SOLE_COPY,
               DamageReportRepository.JOIN_OWNERS,
+              DrainRepository.GROUP_HEADROOM,
               RestripeRepository.LAYOUT_DIFFERS,
               RestripeRepository.LAYOUT_FITS,
               DrainRepository.HAS_ENOUGH_REPLICAS);
@@ -82,7 +85,8 @@ public final class DrainObstacleQuery {
                 pool[2],
                 pool[3],
                 request.writableDomains(),
-                request.minReplicas())
+                request.minReplicas(),
+                pool[4])
             .map(rows -> SqlRows.map(rows, DrainObstacleQuery::toObstacle));
     Future<Long> requiredBytes =
         request.countBytes()

@@ -72,11 +72,13 @@ public final class DrainRepository {
       "SELECT origin_id, state, target_origin_id, started_at, moved_segments, moved_bytes FROM"
           + " origin_drain ORDER BY origin_id";
 
+  private static final String TARGETS =
+      "target AS MATERIALIZED (SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $9::text[])"
+          + " AS s(origin_id, domain, usable, group_name))";
+
   /// Yields a segment once per shard to move.
   private static final String CANDIDATES =
-      "WITH target AS MATERIALIZED ("
-          + " SELECT * FROM unnest($2::text[], $3::text[], $4::bool[]) AS s(origin_id, domain,"
-          + " usable)), candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
+      "candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
           + IS_SOLE_COPY
           + """
@@ -85,16 +87,28 @@ public final class DrainRepository {
           )
           """;
 
+  /// SQL expression: how many more shards of segment `c` the placement group of `s` may take, apart
+  /// from those being moved; null if there is no limit.
+  static final String GROUP_HEADROOM =
+      """
+      CASE WHEN s.group_name IS NOT NULL AND c.m > 0 THEN greatest(0, c.m - (
+        SELECT count(DISTINCT x.shard_index) FROM location x JOIN target y USING (origin_id)
+         WHERE x.write_id = c.write_id AND y.group_name = s.group_name
+           AND NOT x.origin_id = ANY($1::text[]))) END\
+      """;
+
   /// SQL condition: a writable failure domain has no shard of segment `c`, apart from those being
-  /// moved.
+  /// moved, and its placement group has headroom.
   private static final String HAS_FREE_DOMAIN =
       """
       EXISTS (
         SELECT FROM target s WHERE s.usable AND s.domain NOT IN (
           SELECT coalesce(y.domain, x.origin_id) FROM location x
             LEFT JOIN target y USING (origin_id)
-           WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))\
-      """;
+           WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[]))
+          AND coalesce(%s, 1) > 0)\
+      """
+          .formatted(GROUP_HEADROOM);
 
   /// SQL condition: segment `c` is in a Replicated bucket and has at least `$7` usable replicas
   /// elsewhere.
@@ -111,7 +125,10 @@ public final class DrainRepository {
           + DamageReportRepository.IN_REPLICATED_BUCKET;
 
   private static final String ENQUEUE =
-      CANDIDATES
+      "WITH "
+          + TARGETS
+          + ", "
+          + CANDIDATES
           + """
           , opened AS (
             INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
@@ -136,7 +153,7 @@ public final class DrainRepository {
           """;
 
   private static final String COUNT_WAITING =
-      CANDIDATES + "SELECT count(DISTINCT write_id) FROM candidate";
+      "WITH " + CANDIDATES + "SELECT count(DISTINCT write_id) FROM candidate";
 
   /// Waits for concurrent damage reports on these tasks, so that [#DEQUEUE] sees them.
   private static final String LOCK_QUEUED =
@@ -318,11 +335,12 @@ public final class DrainRepository {
     if (!request.cause().isMove()) {
       throw CatalogErrors.invalid("The move cause must be drain or rebalance");
     }
-    var candidates = new UnnestParameters(TEXT, TEXT, BOOL);
+    var candidates = new UnnestParameters(TEXT, TEXT, BOOL, TEXT);
     request
         .candidates()
         .forEach(candidate ->
-            candidates.add(candidate.originId(), candidate.domain(), candidate.writable()));
+            candidates.add(
+                candidate.originId(), candidate.domain(), candidate.writable(), candidate.group()));
     var sourceOriginIds = (Object) request.sourceOriginIds().toArray(String[]::new);
     var values = candidates.values(sourceOriginIds);
     return enqueueNextPage(request, values)
@@ -334,7 +352,7 @@ public final class DrainRepository {
         .compose(enqueued ->
             enqueued > 0
                 ? Future.succeededFuture(new MovesEnqueued(enqueued, 0))
-                : db.query(COUNT_WAITING, values)
+                : db.query(COUNT_WAITING, sourceOriginIds)
                     .map(
                         remaining -> new MovesEnqueued(0, remaining.iterator().next().getLong(0))));
   }
@@ -357,7 +375,8 @@ public final class DrainRepository {
                 request.cause().toString(),
                 request.max(),
                 request.minReplicas(),
-                after))
+                after,
+                values[4]))
         .map(rows -> {
           var row = rows.iterator().next();
           var writeId = row.getUUID(1);

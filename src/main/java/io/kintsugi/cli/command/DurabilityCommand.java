@@ -5,6 +5,8 @@ import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import java.io.PrintStream;
+import java.util.List;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
@@ -28,6 +30,18 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
             });
   }
 
+  /// Returns the node and zone tolerance in a cluster, such as ` (nodes: 1)`.
+  private static String describeGroupLosses(JsonNode bucket) {
+    var parts = new StringJoiner(", ", " (", ")").setEmptyValue("");
+    for (var unit : List.of("node", "zone")) {
+      var field = "survives_" + unit + "_losses";
+      if (bucket.hasNonNull(field)) {
+        parts.add(unit + "s: " + bucket.path(field).asInt());
+      }
+    }
+    return parts.toString();
+  }
+
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
         new TextTable("BUCKET", "LAYOUT", "OBJECTS", "SIZE", "SURVIVES", "OLDEST VERIFICATION");
@@ -38,7 +52,9 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
           BucketsCommand.formatLayout(bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
-          survives < 0 ? "UNREADABLE objects" : survives + " further losses",
+          survives < 0
+              ? "UNREADABLE objects"
+              : survives + " further losses" + describeGroupLosses(bucket),
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
     table.print(out, indent);

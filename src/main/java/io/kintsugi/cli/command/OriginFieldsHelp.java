@@ -14,6 +14,7 @@ final class OriginFieldsHelp implements IModelTransformer {
       Fields of every kind:
         role             shards (default; needs an empty location), or files to
                          serve existing files in a tree; cannot be changed later
+        node             with add: the node that has the disk; default: the node asked
         domain           shared by origins that can fail together
         priority         lower is preferred; default 100
         capacity, reserve_bytes, size_threshold   sizes, such as 500GB

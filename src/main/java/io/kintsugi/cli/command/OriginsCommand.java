@@ -13,6 +13,7 @@ import io.kintsugi.cli.output.UnitFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -293,12 +294,23 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {
+    var nodes = new HashSet<String>();
+    origins.forEach(origin -> nodes.add(origin.path("node").asText("-")));
     var table =
-        new TextTable("ORIGIN", "ROLE", "KIND", "HEALTH", "MARKER", "WRITABLE", "FREE", "REASON");
+        new TextTable(
+            nodes.size() > 1 ? "ORIGIN (NODE)" : "ORIGIN",
+            "ROLE",
+            "KIND",
+            "HEALTH",
+            "MARKER",
+            "WRITABLE",
+            "FREE",
+            "REASON");
     for (var origin : origins) {
       boolean files = origin.path("role").asText().equals("files");
       table.row(
-          origin.path("id").asText(),
+          origin.path("id").asText()
+              + (nodes.size() > 1 ? " (" + origin.path("node").asText("-") + ")" : ""),
           origin.path("role").asText("-"),
           origin.path("kind").asText("-"),
           origin.path("health").asText("-"),

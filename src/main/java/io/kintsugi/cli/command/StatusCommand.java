@@ -39,7 +39,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
   }
 
-  /// Origins with the same device and size are taken to share a file system and count once.
+  /// Origins with the same node, device and size are taken to share a file system and count once.
   private static JsonNode sumCapacity(JsonNode origins) {
     var fileSystems = new HashSet<String>();
     long totalBytes = 0;
@@ -54,7 +54,11 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
         known++;
         if (!origin.hasNonNull("device")
             || fileSystems.add(
-                origin.get("device").asText() + " " + origin.get("total_bytes").asText())) {
+                origin.path("node").asText()
+                    + " "
+                    + origin.get("device").asText()
+                    + " "
+                    + origin.get("total_bytes").asText())) {
           totalBytes += origin.path("total_bytes").asLong();
           freeBytes += origin.path("free_bytes").asLong();
         }

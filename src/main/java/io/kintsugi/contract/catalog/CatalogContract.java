@@ -100,7 +100,8 @@ public final class CatalogContract {
   /// Creates a bucket. Fails with CONFLICT (`what=bucket`) if the name is taken.
   ///
   /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
-  ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2)
+  ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2); in a cluster, one that survives the loss of a
+  ///   node
   /// @param region the region sent by the client; stored only for GetBucketLocation
   public record CreateBucket(
       String name,
@@ -383,6 +384,9 @@ public final class CatalogContract {
   /// @param oldestVerified null if some data has never been verified
   /// @param unreachableOrigins unreachable origins with shards of this bucket; those shards do not
   ///   count as redundancy
+  /// @param survivesNodeLosses how many more nodes may fail; null on a single node or without
+  ///   objects
+  /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -391,7 +395,31 @@ public final class CatalogContract {
       int survivesLosses,
       Map<String, Long> objectsByRedundancy,
       @Nullable Instant oldestVerified,
-      @Nullable List<String> unreachableOrigins) {
+      @Nullable List<String> unreachableOrigins,
+      @Nullable Integer survivesNodeLosses,
+      @Nullable Integer survivesZoneLosses) {
+    public BucketDurability(
+        String bucket,
+        ErasureLayout layout,
+        long objects,
+        long bytes,
+        int survivesLosses,
+        Map<String, Long> objectsByRedundancy,
+        @Nullable Instant oldestVerified,
+        @Nullable List<String> unreachableOrigins) {
+      this(
+          bucket,
+          layout,
+          objects,
+          bytes,
+          survivesLosses,
+          objectsByRedundancy,
+          oldestVerified,
+          unreachableOrigins,
+          null,
+          null);
+    }
+
     public BucketDurability {
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);
       unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);

@@ -81,8 +81,18 @@ public final class CatalogOutageContract {
   /// A reachable origin that may receive shards.
   ///
   /// @param availableBytes the size of the largest shard that fits; null for no limit
+  /// @param group the node or zone that may hold at most `m` shards of a segment; null for no limit
   public record CandidateOrigin(
-      String originId, String domain, boolean writable, @Nullable Long availableBytes) {
+      String originId,
+      String domain,
+      boolean writable,
+      @Nullable Long availableBytes,
+      @Nullable String group) {
+    public CandidateOrigin(
+        String originId, String domain, boolean writable, @Nullable Long availableBytes) {
+      this(originId, domain, writable, availableBytes, null);
+    }
+
     public CandidateOrigin(String originId, String domain, boolean writable) {
       this(originId, domain, writable, null);
     }

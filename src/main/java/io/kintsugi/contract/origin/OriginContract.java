@@ -284,6 +284,7 @@ public final class OriginContract {
   /// @param seed differs per segment, so that parity shards are spread evenly
   /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
   /// @param repair true for heals and moves, which ignore the pool's minimum of healthy origins
+  /// @param groupLimit limits the shards per node or zone in a cluster; null for no limit
   public record PlacementRequest(
       int count,
       List<String> avoid,
@@ -291,9 +292,26 @@ public final class OriginContract {
       long shardBytes,
       long seed,
       @Nullable Long sizeBytes,
-      @Nullable Boolean repair) {
+      @Nullable Boolean repair,
+      @Nullable GroupLimit groupLimit) {
     public PlacementRequest {
       avoid = List.copyOf(avoid);
+    }
+
+    public PlacementRequest(
+        int count,
+        List<String> avoid,
+        @Nullable PlacementStrategy strategy,
+        long shardBytes,
+        long seed,
+        @Nullable Long sizeBytes,
+        @Nullable Boolean repair) {
+      this(count, avoid, strategy, shardBytes, seed, sizeBytes, repair, null);
+    }
+
+    public PlacementRequest withGroupLimit(GroupLimit limit) {
+      return new PlacementRequest(
+          count, avoid, strategy, shardBytes, seed, sizeBytes, repair, limit);
     }
 
     /// Creates a request for newly written shards.
@@ -304,6 +322,21 @@ public final class OriginContract {
         long shardBytes,
         long seed) {
       this(count, avoid, strategy, shardBytes, seed, null, null);
+    }
+  }
+
+  /// Limits the shards of a segment in one placement group, which is a node or a zone.
+  ///
+  /// @param parity the segment's `m`, which is the limit; 0 for none
+  /// @param holders the origins that keep a shard of the segment
+  /// @param strict false to exceed the limit rather than leave a shard without an origin
+  public record GroupLimit(int parity, List<String> holders, boolean strict) {
+    public GroupLimit {
+      holders = List.copyOf(holders);
+    }
+
+    public static GroupLimit ofNewSegment(int parity) {
+      return new GroupLimit(parity, List.of(), true);
     }
   }
 
@@ -325,7 +358,14 @@ public final class OriginContract {
     }
   }
 
-  public record OriginRef(String originId, String incarnation) {}
+  /// A chosen origin.
+  ///
+  /// @param group the node or zone whose loss the segment must survive; null on a single node
+  public record OriginRef(String originId, String incarnation, @Nullable String group) {
+    public OriginRef(String originId, String incarnation) {
+      this(originId, incarnation, null);
+    }
+  }
 
   /// Creates a shard file from a stream of its header area, blocks and footer.
   ///

@@ -1,5 +1,6 @@
 package io.kintsugi.heal.backfill;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogOutageContract.BackfillsEnqueued;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
@@ -56,13 +57,17 @@ final class BackfillScheduler {
     }
   }
 
-  /// @param onNeededCount receives the number of needed origins before any task is queued
+  /// @param origins all origins of the pool
+  /// @param onNeededCount receives the number of independent failures before any task is queued
   Future<RebuildCounts> queueRebuilds(
-      List<String> outOrigins, List<CandidateOrigin> candidates, IntConsumer onNeededCount) {
+      List<String> outOrigins,
+      List<OriginState> origins,
+      List<CandidateOrigin> candidates,
+      IntConsumer onNeededCount) {
     return env.bus()
         .request(CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(outOrigins))
         .compose(needed -> {
-          int count = needed.originIds().size();
+          int count = OutagePolicy.countFailures(needed.originIds(), origins);
           onNeededCount.accept(count);
           return count == 0
               ? Future.succeededFuture(RebuildCounts.NONE)
@@ -106,12 +111,12 @@ final class BackfillScheduler {
   ///
   /// @param usable matches origins that accept new shards
   Future<Long> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
+    var topology = PoolTopology.of(origins);
     var candidates =
         origins.stream()
             .map(origin ->
-                new CandidateOrigin(
-                    origin.id(),
-                    origin.domain(),
+                topology.toCandidate(
+                    origin,
                     usable.test(origin),
                     origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();

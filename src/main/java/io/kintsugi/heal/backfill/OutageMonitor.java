@@ -406,6 +406,7 @@ public final class OutageMonitor {
     return backfillScheduler
         .queueRebuilds(
             outOrigins,
+            origins,
             candidates,
             needed -> {
               blockReason.setNeededOrigins(needed);

@@ -1,16 +1,20 @@
 package io.kintsugi.heal.backfill;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.model.OutageState;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -93,6 +97,17 @@ final class OutagePolicy {
               state.isOut()));
     }
     return new Decision(states, ongoing, recovered);
+  }
+
+  /// Counts the independent failures that explain why these origins are out. All disks of a node or
+  /// zone count as one, because placement limits how many shards they hold together.
+  static int countFailures(Collection<String> outOrigins, List<OriginState> pool) {
+    var topology = PoolTopology.of(pool);
+    return (int)
+        outOrigins.stream()
+            .map(id -> Objects.requireNonNullElse(topology.groupOf(id), id))
+            .distinct()
+            .count();
   }
 
   private static OutageState classify(

@@ -1,6 +1,7 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.Pure;
@@ -80,13 +81,17 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
   }
 
   /// Chooses a move from the origin with the largest excess to the one with the largest deficit
-  /// that keeps the shards in distinct failure domains. Returns null if no move helps.
+  /// that keeps the shards in distinct failure domains and at most `parity` in a placement group.
+  /// Returns null if no move helps.
   @Nullable Move chooseMove(
-      Collection<ShardObservation> shards, Collection<OriginState> origins, long bytes) {
+      Collection<ShardObservation> shards,
+      Collection<OriginState> origins,
+      long bytes,
+      int parity) {
     return shards.stream()
         .filter(shard -> shard.isHealthy() && excess(shard) > 0 && excess(shard) * 2 >= bytes)
         .sorted(Comparator.comparing(this::excess, Comparator.reverseOrder()))
-        .flatMap(from -> findMove(from, shards, origins, bytes).stream())
+        .flatMap(from -> findMove(from, shards, origins, bytes, parity).stream())
         .findFirst()
         .orElse(null);
   }
@@ -95,14 +100,22 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
       ShardObservation from,
       Collection<ShardObservation> shards,
       Collection<OriginState> origins,
-      long bytes) {
+      long bytes,
+      int parity) {
     var occupiedDomains = new HashSet<String>();
     for (var origin : origins) {
       if (shards.stream().anyMatch(s -> !s.equals(from) && isStoredOn(s, origin))) {
         occupiedDomains.add(origin.domain());
       }
     }
+    var topology = PoolTopology.of(origins);
+    var holders =
+        shards.stream()
+            .filter(shard -> !shard.equals(from))
+            .map(shard -> shard.location().originId())
+            .toList();
     return origins.stream()
+        .filter(origin -> parity == 0 || topology.countInGroupOf(origin.id(), holders) < parity)
         .filter(origin ->
             !occupiedDomains.contains(origin.domain()) && OriginRank.acceptsShards(origin))
         .filter(origin -> deficit.getOrDefault(origin.id(), 0L) * 2 >= Math.max(1, bytes))

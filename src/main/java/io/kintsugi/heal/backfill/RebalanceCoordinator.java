@@ -1,9 +1,9 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
-import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
@@ -120,8 +120,11 @@ public final class RebalanceCoordinator {
   /// Chooses the best rebalancing move for a segment and deducts it from the imbalance. Returns
   /// null if no move helps.
   public PoolImbalance.@Nullable Move reserveMove(
-      Collection<ShardObservation> shards, Collection<OriginState> origins, long bytes) {
-    var move = imbalance.chooseMove(shards, origins, bytes);
+      Collection<ShardObservation> shards,
+      Collection<OriginState> origins,
+      long bytes,
+      int parity) {
+    var move = imbalance.chooseMove(shards, origins, bytes, parity);
     if (move != null) {
       shards.stream()
           .filter(shard -> shard.index() == move.index())
@@ -240,9 +243,10 @@ public final class RebalanceCoordinator {
       List<OriginState> origins,
       Predicate<OriginState> usable,
       @Nullable Integer minCopies) {
+    var topology = PoolTopology.of(origins);
     var candidates =
         origins.stream()
-            .map(origin -> new CandidateOrigin(origin.id(), origin.domain(), usable.test(origin)))
+            .map(origin -> topology.toCandidate(origin, usable.test(origin), null))
             .toList();
     return env.bus()
         .request(

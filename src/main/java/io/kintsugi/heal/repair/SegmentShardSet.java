@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -357,7 +358,10 @@ final class SegmentShardSet {
       PlacementConstraints constraints,
       Map<Integer, OriginState> destinations) {
     var avoid = new HashSet<>(failedOrigins);
-    avoid.addAll(occupiedOrigins(unplaced));
+    var holders = occupiedOrigins(unplaced);
+    avoid.addAll(holders);
+    // A move must not cost node tolerance, but a rebuilt shard is better anywhere than nowhere.
+    boolean onlyMoves = unplaced.stream().allMatch(index -> get(index).isHealthy());
     var request =
         new PlacementRequest(
             unplaced.size(),
@@ -366,7 +370,8 @@ final class SegmentShardSet {
             segment.shardBytes(),
             constraints.spread(),
             constraints.sizeBytes(),
-            true);
+            true,
+            new GroupLimit(segment.layout().m(), List.copyOf(holders), onlyMoves));
     return env.bus()
         .request(OriginContract.PLACE_SHARDS, request)
         .map(placement -> {

@@ -36,8 +36,10 @@ final class ShardMover {
       return nextDrainMove(excludedShards);
     }
     if (nothingMovedYet && excludedShards.isEmpty() && !claim.isFullyReplicated()) {
-      long bytes = claim.task().segment().shardBytes();
-      var move = rebalancer.reserveMove(shards.observations(), shards.origins(), bytes);
+      var segment = claim.task().segment();
+      var move =
+          rebalancer.reserveMove(
+              shards.observations(), shards.origins(), segment.shardBytes(), segment.layout().m());
       if (move != null) {
         return new RepairStep.Copy(List.of(move.index()), Map.of(move.index(), move.to()));
       }

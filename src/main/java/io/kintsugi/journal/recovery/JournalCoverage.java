@@ -1,11 +1,14 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
+import io.kintsugi.journal.write.JournalPlacementPolicy;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -31,7 +34,7 @@ public final class JournalCoverage {
   private JournalCoverage() {}
 
   /// Returns the highest sequence number such that every change from `floor + 1` up to it is stored
-  /// in at least `copies` failure domains.
+  /// in at least `copies` failure domains, and in a cluster not only on one node.
   public static long durableSeq(long floor, List<OriginJournal> journals, int copies) {
     var spans = new HashMap<OriginJournal, List<Span>>();
     var boundaries = new TreeSet<Long>();
@@ -44,7 +47,7 @@ public final class JournalCoverage {
       });
     }
     long durableSeq = floor;
-    while (copiesOf(durableSeq + 1, spans) >= copies) {
+    while (isReplicated(holdersOf(durableSeq + 1, spans), journals, copies)) {
       // The copy count is constant between two boundaries.
       var next = boundaries.higher(durableSeq + 1);
       if (next == null) {
@@ -62,16 +65,16 @@ public final class JournalCoverage {
 
   /// Considers only the snapshots up to `maxSeq`.
   public static long durableSnapshotSeq(List<OriginJournal> journals, int copies, long maxSeq) {
-    var domains = new TreeMap<Long, Set<String>>();
+    var holders = new TreeMap<Long, Set<OriginState>>();
     journals.forEach(journal ->
         journal
             .snapshots()
             .forEach(snapshot ->
-                domains
+                holders
                     .computeIfAbsent(snapshot.seq(), _ -> new HashSet<>())
-                    .add(journal.origin().domain())));
-    return domains.headMap(maxSeq, true).descendingMap().entrySet().stream()
-        .filter(entry -> entry.getValue().size() >= copies)
+                    .add(journal.origin())));
+    return holders.headMap(maxSeq, true).descendingMap().entrySet().stream()
+        .filter(entry -> isReplicated(entry.getValue(), journals, copies))
         .map(Map.Entry::getKey)
         .findFirst()
         .orElse(0L);
@@ -101,14 +104,23 @@ public final class JournalCoverage {
         .toList();
   }
 
-  private static int copiesOf(long seq, Map<OriginJournal, List<Span>> spans) {
-    var domains = new HashSet<String>();
+  private static boolean isReplicated(
+      Collection<OriginState> holders, List<OriginJournal> journals, int copies) {
+    return holders.stream().map(OriginState::domain).distinct().count() >= copies
+        && (copies < 2
+            || !JournalPlacementPolicy.isConcentrated(
+                holders.stream().map(OriginState::id).toList(),
+                journals.stream().map(OriginJournal::origin).toList()));
+  }
+
+  private static List<OriginState> holdersOf(long seq, Map<OriginJournal, List<Span>> spans) {
+    var holders = new ArrayList<OriginState>();
     spans.forEach((journal, list) -> {
       if (list.stream().anyMatch(span -> span.first() <= seq && seq <= span.last())) {
-        domains.add(journal.origin().domain());
+        holders.add(journal.origin());
       }
     });
-    return domains.size();
+    return holders;
   }
 
   private static List<Span> mergeSpans(List<RecordLocation> records) {

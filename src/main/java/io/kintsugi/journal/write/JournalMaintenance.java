@@ -125,7 +125,10 @@ public final class JournalMaintenance {
         replicator.appenders().stream()
             .map(appender -> new OriginIncarnation(appender.originId(), appender.incarnation()))
             .toList();
-    if (!usable.containsAll(replicaOrigins) || !usable.containsAll(appending)) {
+    var holders = replicaOrigins.stream().map(OriginIncarnation::id).toList();
+    if (!usable.containsAll(replicaOrigins)
+        || !usable.containsAll(appending)
+        || JournalPlacementPolicy.isConcentrated(holders, origins)) {
       replicator.markUnderReplicated();
     }
     boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);

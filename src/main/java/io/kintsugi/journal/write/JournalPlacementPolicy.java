@@ -1,5 +1,6 @@
 package io.kintsugi.journal.write;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
@@ -49,7 +50,8 @@ public final class JournalPlacementPolicy {
   }
 
   /// Chooses additional origins in unused failure domains. Prefers those without a recent failure,
-  /// then appendable, writable and healthy ones, then by priority and free space.
+  /// then appendable ones, those on a node or in a zone without a copy, writable and healthy ones,
+  /// and then by priority and free space.
   ///
   /// @param failed origins to exclude
   static List<OriginState> choose(
@@ -62,25 +64,44 @@ public final class JournalPlacementPolicy {
     origins.stream()
         .filter(origin -> current.contains(origin.id()))
         .forEach(origin -> domains.add(origin.domain()));
+    var topology =
+        PoolTopology.of(origins.stream().filter(JournalPlacementPolicy::isUsable).toList());
+    var holders = new ArrayList<>(current);
+    var order =
+        Comparator.<OriginState, Boolean>comparing(origin -> recentlyFailed.contains(origin.id()))
+            .thenComparing(origin -> origin.kind() == NON_APPENDABLE_KIND)
+            .thenComparing(origin ->
+                topology.hasGroups()
+                    && (origin.attachedNode() == null
+                        || topology.countInGroupOf(origin.id(), holders) > 0))
+            .thenComparing(origin -> !origin.writable())
+            .thenComparing(origin -> origin.health() != HealthStatus.HEALTHY)
+            .thenComparingInt(OriginState::priority)
+            .thenComparing(Comparator.comparingLong(OriginState::freeBytes).reversed())
+            .thenComparing(OriginState::id);
     var chosen = new ArrayList<OriginState>();
-    origins.stream()
-        .filter(JournalPlacementPolicy::isUsable)
-        .filter(origin -> !failed.contains(origin.id()))
-        .sorted(
-            Comparator.<OriginState, Boolean>comparing(
-                    origin -> recentlyFailed.contains(origin.id()))
-                .thenComparing(origin -> origin.kind() == NON_APPENDABLE_KIND)
-                .thenComparing(origin -> !origin.writable())
-                .thenComparing(origin -> origin.health() != HealthStatus.HEALTHY)
-                .thenComparingInt(OriginState::priority)
-                .thenComparing(Comparator.comparingLong(OriginState::freeBytes).reversed())
-                .thenComparing(OriginState::id))
-        .forEach(origin -> {
-          if (chosen.size() < count && domains.add(origin.domain())) {
-            chosen.add(origin);
-          }
-        });
+    while (chosen.size() < count) {
+      var next =
+          origins.stream()
+              .filter(origin ->
+                  isUsable(origin)
+                      && !failed.contains(origin.id())
+                      && !domains.contains(origin.domain()))
+              .min(order);
+      if (next.isEmpty()) {
+        break;
+      }
+      chosen.add(next.get());
+      holders.add(next.get().id());
+      domains.add(next.get().domain());
+    }
     return chosen;
+  }
+
+  /// Returns whether several copies are all on one node or in one zone although another is usable.
+  public static boolean isConcentrated(Collection<String> holders, List<OriginState> origins) {
+    var usable = origins.stream().filter(JournalPlacementPolicy::isUsable).toList();
+    return PoolTopology.of(usable).isConcentrated(holders.size() - 1, holders);
   }
 
   static int usableDomains(List<OriginState> origins) {

@@ -337,6 +337,12 @@ public final class JournalReplicator {
         onAppenderLost(appender, "origin is not writable");
       }
     }
+    var holders = kept.stream().map(JournalAppender::originId).toList();
+    var available =
+        origins.stream().filter(origin -> !penalizedUntil.containsKey(origin.id())).toList();
+    if (JournalPlacementPolicy.isConcentrated(holders, available)) {
+      onAppenderLost(kept.removeLast(), "all replicas are on one node");
+    }
     appenders = kept;
   }
 

@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,10 @@ public final class OriginStateCache {
             cause -> LOG.debug("Failed to refresh origin states error={}", cause.getMessage()))
         .otherwiseEmpty()
         .mapEmpty();
+  }
+
+  public List<OriginState> all() {
+    return List.copyOf(states.values());
   }
 
   public Set<String> ids() {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -78,11 +79,12 @@ public final class ObjectDataWriter {
     var estimatedFooterBytes = 1024;
     var request =
         new PlacementRequest(
-            layout.shards(),
-            List.of(),
-            bucket.strategy(),
-            new StripeLayout(geometry, sizeBytes).shardFileBytes(estimatedFooterBytes),
-            RedundancyPolicy.of(bucket).isPlacedByKey() ? placementHash() : writeId.counter());
+                layout.shards(),
+                List.of(),
+                bucket.strategy(),
+                new StripeLayout(geometry, sizeBytes).shardFileBytes(estimatedFooterBytes),
+                RedundancyPolicy.of(bucket).isPlacedByKey() ? placementHash() : writeId.counter())
+            .withGroupLimit(GroupLimit.ofNewSegment(layout.m()));
     return context
         .env()
         .bus()

@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -106,7 +107,14 @@ public final class PackPlacementCache {
             OriginContract.PLACE_SHARDS,
             // Request capacity for the entire window, but classify the object as minimal in size.
             new PlacementRequest(
-                key.count(), avoid, key.strategy(), MAX_WINDOW_BYTES, spread, 0L, null));
+                key.count(),
+                avoid,
+                key.strategy(),
+                MAX_WINDOW_BYTES,
+                spread,
+                0L,
+                null,
+                GroupLimit.ofNewSegment(key.count() - 1)));
   }
 
   private void store(PlacementKey key, Placement placement, long window) {

@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,7 +21,7 @@ final class ShardSenderGroup {
 
   private final RuntimeEnvironment env;
   private final DataPathConfig config;
-  private final int quorum;
+
   private final List<ShardSender> senders = new ArrayList<>();
   private final WriteQuorumTracker quorumTracker;
 
@@ -31,11 +32,12 @@ final class ShardSenderGroup {
       DataPathConfig config,
       PartialManifest draft,
       List<ShardDestination> targets,
-      int quorum) {
+      int quorum,
+      List<OriginRef> origins) {
     this.env = env;
     this.config = config;
-    this.quorum = quorum;
-    quorumTracker = new WriteQuorumTracker(env, config, draft, quorum);
+
+    quorumTracker = new WriteQuorumTracker(env, config, draft, quorum, origins);
     for (var target : targets) {
       var sender =
           new ShardSender(
@@ -88,8 +90,7 @@ final class ShardSenderGroup {
   }
 
   private void checkStall(int index, long[] stalledNanos) {
-    int spare =
-        new WriteQuorum.ShardCounts(senders.size(), quorum, 0, quorumTracker.failedCount()).spare();
+    int spare = quorumTracker.spareIncluding(senders.get(index).location().originId());
     var peers = peerStallNanos(index, stalledNanos);
     var decision =
         StalledWriteDecision.decide(

@@ -172,7 +172,8 @@ public final class SmallSegmentWriter implements SegmentSink {
       return Future.failedFuture(failure);
     }
     CrashPoint.WRITE_PLACED.hit();
-    var tracker = new WriteQuorumTracker(context.env(), context.config(), replicas.draft(), quorum);
+    var tracker =
+        new WriteQuorumTracker(context.env(), context.config(), replicas.draft(), quorum, origins);
     quorumTracker = tracker;
     var senders = new ArrayList<PackedShardSender>();
     for (int index = 0; index < replicas.layout().shards(); index++) {

@@ -67,7 +67,8 @@ public final class StripedSegmentWriter implements SegmentSink {
     filler = new StripeFiller(stripeLayout);
     bufferedBlocks = shardBytes <= MAX_SINGLE_WRITE_BYTES ? new ArrayList<>() : null;
     senders =
-        new ShardSenderGroup(env, context.config(), draft, createTargets(origins, session), quorum);
+        new ShardSenderGroup(
+            env, context.config(), draft, createTargets(origins, session), quorum, origins);
     senders.outcome().onFailure(cause -> failure = KintsugiException.from(cause));
     if (bufferedBlocks == null) {
       senders.send(index -> ZeroCopyBuffers.wrap(encoder.header(index).encodePadded()));

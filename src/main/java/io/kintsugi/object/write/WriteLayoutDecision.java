@@ -35,7 +35,13 @@ public sealed interface WriteLayoutDecision {
   }
 
   static WriteLayoutDecision decide(ErasureLayout target, String onShortage, Placement placement) {
-    return decide(target, onShortage, placement.origins().size(), placement.requiredAcks());
+    var decision = decide(target, onShortage, placement.origins().size(), placement.requiredAcks());
+    boolean limited =
+        placement.requiredAcks() == null
+            && placement.origins().stream().anyMatch(origin -> origin.group() != null);
+    return limited && decision instanceof Refuse(String reason)
+        ? new Refuse("%s (at most %d per node or zone)".formatted(reason, target.m()))
+        : decision;
   }
 
   private static WriteLayoutDecision decide(

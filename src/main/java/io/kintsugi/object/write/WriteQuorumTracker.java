@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -25,6 +26,7 @@ final class WriteQuorumTracker {
   private final DataPathConfig config;
   private final PartialManifest draft;
   private final int quorum;
+  private final GroupQuorum groupQuorum;
   private final List<ShardWrite> shards = new ArrayList<>();
   private final Promise<List<ShardLocation>> outcome = Promise.promise();
   private boolean allSent;
@@ -46,11 +48,16 @@ final class WriteQuorumTracker {
   }
 
   WriteQuorumTracker(
-      RuntimeEnvironment env, DataPathConfig config, PartialManifest draft, int quorum) {
+      RuntimeEnvironment env,
+      DataPathConfig config,
+      PartialManifest draft,
+      int quorum,
+      List<OriginRef> origins) {
     this.env = env;
     this.config = config;
     this.draft = draft;
     this.quorum = quorum;
+    groupQuorum = GroupQuorum.of(draft.geometry(), quorum, origins);
     outcome
         .future()
         .onComplete(_ -> {
@@ -93,7 +100,15 @@ final class WriteQuorumTracker {
     }
     var counts = new WriteQuorum.ShardCounts(draft.geometry().n(), quorum, durable, failed);
     long graceNanos = config.stragglerMillis() * 1_000_000;
-    switch (WriteQuorum.decide(counts, medianNanos(), graceNanos)) {
+    var decision = WriteQuorum.decide(counts, medianNanos(), graceNanos);
+    if (!groupQuorum.isMetBy(id -> !hasFailed(id))) {
+      decision =
+          new WriteQuorum.Fail(
+              "Write quorum not reached: the remaining shards would not survive the loss of a node");
+    } else if (!(decision instanceof WriteQuorum.Fail) && !groupQuorum.isMetBy(this::isDurable)) {
+      decision = new WriteQuorum.Wait();
+    }
+    switch (decision) {
       case WriteQuorum.Commit() -> complete();
       case WriteQuorum.Wait() -> {}
       case WriteQuorum.WaitAtMost(long nanos) -> waitAtMost(nanos);
@@ -101,7 +116,24 @@ final class WriteQuorumTracker {
     }
   }
 
-  int failedCount() {
+  /// Returns how many more shards may fail if the one on this origin is among them.
+  int spareIncluding(String originId) {
+    return groupQuorum.isMetBy(id -> !id.equals(originId) && !hasFailed(id))
+        ? new WriteQuorum.ShardCounts(draft.geometry().n(), quorum, 0, failedCount()).spare()
+        : 0;
+  }
+
+  private boolean hasFailed(String originId) {
+    return shards.stream()
+        .anyMatch(shard -> shard.failure() != null && shard.location().originId().equals(originId));
+  }
+
+  private boolean isDurable(String originId) {
+    return shards.stream()
+        .anyMatch(shard -> shard.isDurable() && shard.location().originId().equals(originId));
+  }
+
+  private int failedCount() {
     return (int) shards.stream().filter(shard -> shard.failure() != null).count();
   }
 
@@ -113,10 +145,11 @@ final class WriteQuorumTracker {
                 shard.location().originId() + ": " + Objects.requireNonNull(shard.failure()).text())
             .toList();
     boolean allFull =
-        failedShards.stream()
-            .map(ShardWrite::failure)
-            .filter(Objects::nonNull)
-            .allMatch(failure -> failure.is(FailureCode.STORAGE_ERROR));
+        !failedShards.isEmpty()
+            && failedShards.stream()
+                .map(ShardWrite::failure)
+                .filter(Objects::nonNull)
+                .allMatch(failure -> failure.is(FailureCode.STORAGE_ERROR));
     var code = allFull ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE;
     return KintsugiException.of(code, reason + " " + causes);
   }

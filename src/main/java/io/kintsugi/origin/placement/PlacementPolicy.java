@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -17,7 +18,9 @@ import org.jspecify.annotations.Nullable;
 /// Chooses the origins for the shards of a segment and gives a reason for each candidate.
 ///
 /// Every strategy uses only writable origins with enough space, at most one per failure domain.
-/// [PlacementRanking] orders the eligible origins.
+/// [PlacementRanking] orders the eligible origins. In a cluster, each placement group of the
+/// [PoolTopology] takes at most `m` shards, and shards are spread evenly over the zones and nodes
+/// that offer origins of equal health and priority.
 @Pure
 public final class PlacementPolicy {
   /// The reserve of an origin without a definition.
@@ -39,6 +42,8 @@ public final class PlacementPolicy {
     AVOIDED,
     /// The origin shares a failure domain with an avoided or chosen origin.
     DOMAIN_TAKEN,
+    /// The origin's node or zone has as many shards as the parity can replace.
+    GROUP_FULL,
     /// The origin is unhealthy and failover is disabled, so its slot stays empty.
     PLACE_KEPT,
     NOT_NEEDED
@@ -84,11 +89,23 @@ public final class PlacementPolicy {
         fullDomains.add(origin.domain());
       }
     }
+    var topology = PoolTopology.of(origins);
+    if (!Boolean.TRUE.equals(request.repair())) {
+      topology = topology.forNewWrites();
+    }
     var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
+    if (topology.hasGroups()) {
+      var spread =
+          new GroupSpreader(topology, origins, request.groupLimit()).spread(ordered, usedDomains);
+      ordered = spread.origins();
+      spread
+          .overLimit()
+          .forEach(origin -> candidates.add(new Candidate(origin.id(), Reason.GROUP_FULL)));
+    }
     boolean useAll =
         strategy == PlacementStrategy.REPLICATED && !Boolean.TRUE.equals(request.repair());
     int count = useAll ? eligible.size() : request.count();
-    var chosen = choose(ordered, usedDomains, unhealthy, count, candidates);
+    var chosen = choose(ordered, topology, usedDomains, unhealthy, count, candidates);
     if (strategy == PlacementStrategy.LEAST_LOADED) {
       // Otherwise the rarely read parity shards would always go to the fullest origins.
       PlacementRanking.rotate(chosen, PlacementRanking.hash("", request.seed()));
@@ -99,6 +116,7 @@ public final class PlacementPolicy {
 
   private static List<OriginRef> choose(
       List<OriginState> ordered,
+      PoolTopology topology,
       Set<String> usedDomains,
       Set<String> unhealthy,
       int count,
@@ -116,7 +134,11 @@ public final class PlacementPolicy {
         if (unhealthy.contains(origin.id())) {
           reason = Reason.PLACE_KEPT;
         } else {
-          chosen.add(new OriginRef(origin.id(), String.valueOf(origin.incarnation())));
+          chosen.add(
+              new OriginRef(
+                  origin.id(),
+                  String.valueOf(origin.incarnation()),
+                  topology.groupOf(origin.id())));
         }
       }
       candidates.add(new Candidate(origin.id(), reason));

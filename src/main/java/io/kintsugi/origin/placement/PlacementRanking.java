@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -10,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -38,6 +40,9 @@ record PlacementRanking(
   List<OriginState> order(List<OriginState> eligible) {
     var sorted = new ArrayList<>(eligible);
     sorted.sort(Comparator.comparing(OriginState::id));
+    if (PoolTopology.countNodes(sorted) > 1) {
+      interleaveNodes(sorted);
+    }
     rotate(sorted, request.seed());
     var order =
         Comparator.comparing((OriginState o) -> byHealth ? o.health() : HealthStatus.HEALTHY)
@@ -57,6 +62,17 @@ record PlacementRanking(
           case CONSISTENT_HASH -> Comparator.comparingDouble(this::score).reversed();
         });
     return sorted;
+  }
+
+  /// Alternates between the nodes, so that the rotation reaches all disks of a node equally often.
+  private static void interleaveNodes(List<OriginState> origins) {
+    var countsByNode = new HashMap<String, Integer>();
+    var positions = new HashMap<String, Integer>();
+    for (var origin : origins) {
+      positions.put(
+          origin.id(), countsByNode.merge(String.valueOf(origin.attachedNode()), 1, Integer::sum));
+    }
+    origins.sort(Comparator.comparingInt(origin -> positions.getOrDefault(origin.id(), 0)));
   }
 
   /// Returns the strategy's criterion for an origin in human-readable form.

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainObstacle;
@@ -60,7 +61,7 @@ final class DrainBlockReason {
     var sentences = new ArrayList<String>();
     found.obstacles().stream()
         .filter(obstacle -> obstacle.originIds().contains(originId))
-        .forEach(obstacle -> sentences.add(describeObstacle(obstacle, domains)));
+        .forEach(obstacle -> sentences.add(describeObstacle(obstacle, request)));
     long missingBytes = found.requiredBytes() - availableBytes(request.candidates());
     if (missingBytes > 0) {
       sentences.add(
@@ -75,20 +76,23 @@ final class DrainBlockReason {
     return sentences;
   }
 
-  private static String describeObstacle(DrainObstacle obstacle, int domains) {
+  private static String describeObstacle(DrainObstacle obstacle, FindDrainObstacles request) {
+    int domains = request.writableDomains();
     var bucket = obstacle.bucket();
     var layout = obstacle.layout();
     // Give up data shards before parity.
     int m = Math.min(layout.m(), domains - 1);
-    var fitting = new ErasureLayout(Math.min(layout.k(), domains - m), m);
+    int slots = PoolTopology.countSlots(request.candidates(), m);
+    var fitting = new ErasureLayout(Math.clamp(slots - m, 1, layout.k()), m);
+    var perNode = slots < domains ? ", at most %d per node or zone".formatted(m) : "";
     var setLayout = "kintsugi buckets set %s --layout %s".formatted(bucket, fitting);
     var caveat = m < layout.m() ? ", which tolerates fewer losses" : "";
     return switch (obstacle.kind()) {
       case LAYOUT ->
           fitting.equals(layout)
               ? "Too few of them have room for bucket %s: delete objects.".formatted(bucket)
-              : "Bucket %s (%s) needs %d: run '%s'%s."
-                  .formatted(bucket, layout, layout.shards(), setLayout, caveat);
+              : "Bucket %s (%s) needs %d%s: run '%s'%s."
+                  .formatted(bucket, layout, layout.shards(), perNode, setLayout, caveat);
       case OPEN_UPLOAD ->
           ("Open multipart uploads need more: complete or abort those shown by"
                   + " 'aws s3api list-multipart-uploads --bucket %s'.")

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.registry;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
@@ -78,7 +79,9 @@ final class DrainFeasibilityCheck {
             new PlacementRequest(0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true));
     return Future.all(policies, placement)
         .compose(_ -> {
-          var candidates = registry.shardStates().stream().map(this::toCandidate).toList();
+          var origins = registry.shardStates();
+          var topology = PoolTopology.of(origins);
+          var candidates = origins.stream().map(origin -> toCandidate(topology, origin)).toList();
           long bytesLeft = running.stream().mapToLong(Drain::bytesLeft).sum();
           var request =
               new FindDrainObstacles(
@@ -91,12 +94,9 @@ final class DrainFeasibilityCheck {
         });
   }
 
-  private CandidateOrigin toCandidate(OriginState origin) {
+  private CandidateOrigin toCandidate(PoolTopology topology, OriginState origin) {
     long reserveBytes = registry.require(origin.id()).definition().reserveBytes();
-    return new CandidateOrigin(
-        origin.id(),
-        origin.domain(),
-        OriginRank.acceptsShards(origin),
-        Math.max(0, origin.freeBytes() - reserveBytes));
+    return topology.toCandidate(
+        origin, OriginRank.acceptsShards(origin), Math.max(0, origin.freeBytes() - reserveBytes));
   }
 }

@@ -177,6 +177,8 @@ public final class BucketResource {
             .put("objects", durability.objects())
             .put("bytes", durability.bytes())
             .put("survives_losses", durability.survivesLosses())
+            .put("survives_node_losses", durability.survivesNodeLosses())
+            .put("survives_zone_losses", durability.survivesZoneLosses())
             .put("objects_by_spare", bySpare)
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
     List<String> unreachable =

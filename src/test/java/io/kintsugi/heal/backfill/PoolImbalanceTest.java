@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.heal.repair.ShardObservation;
+import io.kintsugi.testing.TopologyFixture;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,16 @@ class PoolImbalanceTest {
         null,
         null,
         List.of());
+  }
+
+  @Test
+  void doesNotMoveAShardToANodeThatHasItsShare() {
+    var origins = TopologyFixture.nodes(2, 2);
+    var imbalance = new PoolImbalance(Map.of("a1", 10 * MB), Map.of("b2", 10 * MB));
+    var shards = List.of(shard(0, "a1"), shard(1, "b1"));
+
+    assertThat(imbalance.chooseMove(shards, origins, MB, 1)).isNull();
+    assertThat(imbalance.chooseMove(shards, origins, MB, 2)).isNotNull();
   }
 
   private static ShardObservation shard(int index, String origin) {
@@ -83,15 +94,16 @@ class PoolImbalanceTest {
   @Test
   void choosesBestMoveAcrossDistinctDomains() {
     var imbalance = PoolImbalance.compute(ORIGINS, USAGE, null);
-    var move = imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b")), ORIGINS, MB);
+    var move = imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b")), ORIGINS, MB, 1);
     assertThat(move).isNotNull();
     assertThat(move.index()).isZero();
     assertThat(move.to().id()).isEqualTo("c");
     assertThat(
-            imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b"), shard(2, "c")), ORIGINS, MB))
+            imbalance.chooseMove(
+                List.of(shard(0, "a"), shard(1, "b"), shard(2, "c")), ORIGINS, MB, 1))
         .isNull();
-    assertThat(imbalance.chooseMove(List.of(shard(0, "b")), ORIGINS, MB)).isNull();
-    assertThat(imbalance.chooseMove(List.of(shard(0, "a")), ORIGINS, 500 * MB)).isNull();
+    assertThat(imbalance.chooseMove(List.of(shard(0, "b")), ORIGINS, MB, 1)).isNull();
+    assertThat(imbalance.chooseMove(List.of(shard(0, "a")), ORIGINS, 500 * MB, 1)).isNull();
   }
 
   @Test
@@ -100,7 +112,7 @@ class PoolImbalanceTest {
         List.of(origin("a", "x", 20 * MB), origin("b", "b", 10 * MB), origin("c", "x", 100 * MB));
     var used = Map.of("a", new SpaceUsage(80 * MB, 0, 8), "b", new SpaceUsage(90 * MB, 0, 9));
     var imbalance = PoolImbalance.compute(origins, used, null);
-    var move = imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b")), origins, MB);
+    var move = imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b")), origins, MB, 1);
     assertThat(move).isNotNull();
     assertThat(move.index()).isZero();
   }
@@ -109,6 +121,6 @@ class PoolImbalanceTest {
   void moveReducesImbalanceImmediately() {
     var imbalance = PoolImbalance.compute(ORIGINS, USAGE, null).afterMove("a", "c", 40 * MB);
     assertThat(imbalance.excess().get("a")).isLessThan(4 * MB);
-    assertThat(imbalance.chooseMove(List.of(shard(0, "a")), ORIGINS, 20 * MB)).isNull();
+    assertThat(imbalance.chooseMove(List.of(shard(0, "a")), ORIGINS, 20 * MB, 1)).isNull();
   }
 }
