@@ -72,35 +72,37 @@ public final class RegistryRequestHandler {
 
   public void registerHandlers() {
     var bus = env.bus();
-    handleOnNode(OriginRegistryContract.CREATE_ORIGIN, CreateOrigin::node, this::create);
-    handleOnNode(
+    bus.handle(
+        OriginRegistryContract.CREATE_ORIGIN,
+        routeToNode(OriginRegistryContract.CREATE_ORIGIN, CreateOrigin::node, this::create));
+    bus.handle(
         OriginRegistryContract.CHANGE_ORIGIN,
-        request -> registry.require(request.originId()).owner(),
-        this::change);
+        routeToNode(
+            OriginRegistryContract.CHANGE_ORIGIN,
+            request -> registry.require(request.originId()).owner(),
+            this::change));
     bus.handle(OriginRegistryContract.REMOVE_ORIGIN, request -> reported(remove(request)));
     bus.handle(OriginRegistryContract.DRAIN_ORIGIN, request -> reported(drain(request)));
     bus.handle(OriginRegistryContract.REBALANCE, this::rebalance);
     bus.handle(OriginRegistryContract.ATTACH_ORIGINS, this::attach);
   }
 
-  /// Handles a request on the node that `nodeOf` returns, or here if that is null.
-  private <Q extends Record> void handleOnNode(
+  /// Returns a handler that runs on the node that `nodeOf` returns, or here if that is null.
+  private <Q extends Record> Function<Q, Future<OriginView>> routeToNode(
       RpcMethod<Q, OriginView> method,
       Function<Q, @Nullable String> nodeOf,
       Function<Q, Future<OriginView>> handler) {
     var bus = env.bus();
     bus.handle(method.at(NODE_PREFIX + env.node()), request -> reported(handler.apply(request)));
-    bus.handle(
-        method,
-        request -> {
-          var node = nodeOf.apply(request);
-          if (node == null || node.equals(env.node())) {
-            return reported(handler.apply(request));
-          }
-          return bus.request(method.at(NODE_PREFIX + node), request)
-              .recover(cause -> Future.failedFuture(describeForwardFailure(node, cause)))
-              .compose(view -> directory.reload().otherwiseEmpty().map(view));
-        });
+    return request -> {
+      var node = nodeOf.apply(request);
+      if (node == null || node.equals(env.node())) {
+        return reported(handler.apply(request));
+      }
+      return bus.request(method.at(NODE_PREFIX + node), request)
+          .recover(cause -> Future.failedFuture(describeForwardFailure(node, cause)))
+          .compose(view -> directory.reload().otherwiseEmpty().map(view));
+    };
   }
 
   private static KintsugiException describeForwardFailure(String node, Throwable cause) {
