@@ -155,6 +155,12 @@ components:
               objects: {type: integer}
               bytes: {type: integer}
               survives_losses: {type: integer}
+              survives_node_losses:
+                type: [integer, "null"]
+                description: How many more nodes may fail; null on a single node or without objects
+              survives_zone_losses:
+                type: [integer, "null"]
+                description: How many more zones may fail; null unless the nodes are in several
               objects_by_spare:
                 type: object
                 additionalProperties: {type: integer}

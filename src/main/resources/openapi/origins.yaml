@@ -222,6 +222,12 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        node:
+          type: [string, "null"]
+          description: The node that hosts the origin.
+        zone:
+          type: [string, "null"]
+          description: The zone label of that node.
         total_bytes:
           type: [integer, "null"]
           description: Null if the origin does not report its capacity.
@@ -322,6 +328,12 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        node:
+          type: [string, "null"]
+          description: The node that hosts the origin.
+        zone:
+          type: [string, "null"]
+          description: The zone label of that node.
         total_bytes:
           type: [integer, "null"]
           description: Null if the origin does not report its capacity.
@@ -481,6 +493,9 @@ components:
         path_style: {type: boolean}
         priority: {type: integer, minimum: 0}
         domain: {type: string}
+        node:
+          type: string
+          description: The node that has the disk; by default the node that receives the request.
         enabled: {type: boolean}
         read_enabled: {type: boolean}
         write_enabled: {type: boolean}
