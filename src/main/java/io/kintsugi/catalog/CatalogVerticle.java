@@ -7,6 +7,7 @@ import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.DurabilityReportQuery;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
@@ -14,7 +15,6 @@ import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.federation.TreeVerificationRepository;
 import io.kintsugi.catalog.federation.WriteIntentRepository;
 import io.kintsugi.catalog.gc.GarbageShardRepository;
-import io.kintsugi.catalog.gc.GcLeaseRepository;
 import io.kintsugi.catalog.gc.OrphanCandidateRepository;
 import io.kintsugi.catalog.gc.OrphanLifecycleRepository;
 import io.kintsugi.catalog.gc.PackCompactionRepository;
@@ -54,6 +54,7 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
@@ -94,7 +95,8 @@ import org.slf4j.LoggerFactory;
 /// - `originCount`: determines the default bucket layout
 /// - `graceMillis`: how long deleted data is retained (five minutes)
 /// - `orphanGraceMillis`: how long orphans are retained (one day)
-/// - `leaseMillis`: the lease of write sessions and garbage collection (one minute)
+/// - `leaseMillis`: the lease of write sessions (one minute)
+/// - `singletonLeaseMillis`: the lease of services that run on one node (ten seconds)
 /// - `silenceMillis`: how long commits and lookups wait for an unresponsive database (one minute)
 /// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
 ///   write no shards wait until they are journaled.
@@ -127,11 +129,15 @@ public final class CatalogVerticle extends VerticleBase {
   /// own pool.
   private static final int COUNT_POOL_SIZE = 4;
 
+  /// Renewals have their own connection, so that they never queue behind other work.
+  private static final int LEASE_POOL_SIZE = 1;
+
   private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
 
   private static final long DEFAULT_GRACE_MILLIS = 300_000;
   private static final long DEFAULT_ORPHAN_GRACE_MILLIS = 86_400_000;
   private static final long DEFAULT_LEASE_MILLIS = 60_000;
+  private static final long DEFAULT_SINGLETON_LEASE_MILLIS = 10_000;
   private static final long DEFAULT_IDLE_TIMEOUT_MILLIS = 60_000;
 
   private final List<Pool> pools = new ArrayList<>();
@@ -168,11 +174,20 @@ public final class CatalogVerticle extends VerticleBase {
       Map<String, String> settings,
       Duration idleTimeout,
       RuntimeEnvironment env) {
+    return new Database(
+        openPool(connectionConfig, size, settings, idleTimeout), env, rollbackDetector);
+  }
+
+  private Pool openPool(
+      PgConnectionConfig connectionConfig,
+      int size,
+      Map<String, String> settings,
+      Duration idleTimeout) {
     var pool =
         PgPoolFactory.open(
             vertx, connectionConfig, size, settings, idleTimeout, this::checkNewConnection);
     pools.add(pool);
-    return new Database(pool, env, rollbackDetector);
+    return pool;
   }
 
   /// Checks for a rollback or failover, since each new connection may reach a different server. A
@@ -254,7 +269,24 @@ public final class CatalogVerticle extends VerticleBase {
     dispatcher.handle(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, owners::list);
     dispatcher.handle(CatalogDirectoryContract.CLAIM_ORIGINS, owners::claim);
     registerTrees(dispatcher, db);
-    return origins.initializeCluster().compose(_ -> env.bus().registered());
+    var leases = registerLeases(dispatcher, connectionConfig, config);
+    return origins
+        .initializeCluster()
+        .compose(_ -> leases.releaseAllOf(env.node()))
+        .compose(_ -> env.bus().registered());
+  }
+
+  private LeaseRepository registerLeases(
+      CatalogDispatcher dispatcher, PgConnectionConfig connectionConfig, JsonObject config) {
+    var lease =
+        Duration.ofMillis(config.getLong("singletonLeaseMillis", DEFAULT_SINGLETON_LEASE_MILLIS));
+    var pool = openPool(connectionConfig, LEASE_POOL_SIZE, Map.of(), lease);
+    // Ignores rollbacks, because the journal needs its lease to recover from one.
+    var db = new Database(pool, dispatcher.env(), new CatalogRollbackDetector());
+    var leases = new LeaseRepository(db, lease.toMillis());
+    dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, leases::acquire);
+    dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, leases::release);
+    return leases;
   }
 
   private static void registerOriginRegistry(
@@ -469,8 +501,7 @@ public final class CatalogVerticle extends VerticleBase {
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     // Data may be removed from an origin only after its deletion has been journaled.
     var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
-    var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
-    fenceChecked.handle(CatalogGcContract.ACQUIRE_GC_LEASE, lease::acquire);
+
     var garbage = new GarbageShardRepository(db, graceMillis, orphanGraceMillis);
     fenceChecked.handle(CatalogGcContract.RETIRE_SEGMENTS, garbage::retire);
     journalSync.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, garbage::list);

@@ -13,21 +13,22 @@ import java.time.Instant;
 public final class CacheContract {
   /// Returns whether the cache would accept a copy of this version.
   public static final RpcMethod<CheckAdmission, AdmissionResult> CHECK_ADMISSION =
-      new RpcMethod<>("cache.call.check-admission.v1", CheckAdmission.class, AdmissionResult.class);
+      new RpcMethod<>("cache.call.check-admission.v1", CheckAdmission.class, AdmissionResult.class)
+          .local();
 
   /// Stores a copy. Send it with `requestWithBody`. Fails with `CONFLICT` if the version is not
   /// admitted. An aborted stream leaves no copy.
   public static final RpcMethod<StoreCopy, EmptyResponse> STORE_COPY =
-      new RpcMethod<>("cache.call.store-copy.v1", StoreCopy.class, EmptyResponse.class);
+      new RpcMethod<>("cache.call.store-copy.v1", StoreCopy.class, EmptyResponse.class).local();
 
   /// Responds once the first block is verified, then streams the data. Fails with `NOT_FOUND` on a
   /// miss, `INVALID_RANGE`, `UNAVAILABLE` on an I/O error, or `CORRUPT`, which also deletes the
   /// copy.
   public static final RpcMethod<ReadCopy, CopyOpened> READ_COPY =
-      new RpcMethod<>("cache.call.read-copy.v1", ReadCopy.class, CopyOpened.class);
+      new RpcMethod<>("cache.call.read-copy.v1", ReadCopy.class, CopyOpened.class).local();
 
   public static final RpcMethod<GetCache, CacheView> GET_CACHE =
-      new RpcMethod<>("cache.call.get-cache.v1", GetCache.class, CacheView.class);
+      new RpcMethod<>("cache.call.get-cache.v1", GetCache.class, CacheView.class).local();
 
   /// A version that a client is about to read in full.
   ///

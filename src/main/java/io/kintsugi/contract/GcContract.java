@@ -13,16 +13,17 @@ public final class GcContract {
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>("gc.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
   public static final RpcMethod<GetGcReport, GcReport> GET_GC_REPORT =
-      new RpcMethod<>("gc.call.get-gc-report.v1", GetGcReport.class, GcReport.class);
+      new RpcMethod<>("gc.call.get-gc-report.v1", GetGcReport.class, GcReport.class).singleton();
 
   /// Starts a GC pass unless one is running. Responds without waiting for the pass to end.
   public static final RpcMethod<RunGc, GcReport> RUN_GC =
-      new RpcMethod<>("gc.call.run-gc.v1", RunGc.class, GcReport.class);
+      new RpcMethod<>("gc.call.run-gc.v1", RunGc.class, GcReport.class).singleton();
 
   /// Takes an origin out of safe mode if it is healthy and scans have found its data intact since
   /// it entered safe mode. Otherwise the response gives the reason for staying.
   public static final RpcMethod<LeaveSafeMode, SafeModeState> LEAVE_SAFE_MODE =
-      new RpcMethod<>("gc.call.leave-safe-mode.v1", LeaveSafeMode.class, SafeModeState.class);
+      new RpcMethod<>("gc.call.leave-safe-mode.v1", LeaveSafeMode.class, SafeModeState.class)
+          .singleton();
 
   public static final Topic<SafeModeState> SAFE_MODE_CHANGED =
       new Topic<>("gc.event.safe-mode-changed.v1", SafeModeState.class);

@@ -8,11 +8,11 @@ import java.util.Map;
 /// Bus API for the local node's deployment state and log levels. All calls are idempotent.
 public final class MemberContract {
   public static final RpcMethod<GetNode, NodeInfo> GET_NODE =
-      new RpcMethod<>("member.call.get-node.v1", GetNode.class, NodeInfo.class);
+      new RpcMethod<>("member.call.get-node.v1", GetNode.class, NodeInfo.class).local();
   public static final RpcMethod<SetLogLevel, LogLevels> SET_LOG_LEVEL =
-      new RpcMethod<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class);
+      new RpcMethod<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class).local();
   public static final RpcMethod<GetLogLevels, LogLevels> GET_LOG_LEVELS =
-      new RpcMethod<>("member.call.get-log-levels.v1", GetLogLevels.class, LogLevels.class);
+      new RpcMethod<>("member.call.get-log-levels.v1", GetLogLevels.class, LogLevels.class).local();
 
   public record GetNode() {}
 

@@ -11,7 +11,7 @@ import java.util.Map;
 public final class MetricsContract {
   /// Counter increments, which each source aggregates and publishes about once per second.
   public static final Topic<Usage> USAGE_COUNTED =
-      new Topic<>("metrics.event.usage-counted.v1", Usage.class);
+      new Topic<>("metrics.event.usage-counted.v1", Usage.class).local();
 
   public static final RpcMethod<Scrape, ScrapeResult> SCRAPE =
       new RpcMethod<>("metrics.call.scrape.v1", Scrape.class, ScrapeResult.class);

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.vertx.core.json.jackson.VertxModule;
 import java.io.IOException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Converts records to and from JSON. Unknown fields are ignored. A missing primitive field is an
@@ -21,7 +22,22 @@ public final class JsonCodec {
           .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
           .build();
 
+  /// The binary values of a message, which are kept out of its JSON.
+  public record Attachments(List<byte[]> values) {}
+
   private JsonCodec() {}
+
+  /// Encodes a record and adds its binary values to `attachments`.
+  public static byte[] encode(Record value, List<byte[]> attachments) {
+    try {
+      return MAPPER
+          .writer()
+          .withAttribute(Attachments.class, new Attachments(attachments))
+          .writeValueAsBytes(value);
+    } catch (JsonProcessingException e) {
+      throw new IllegalArgumentException("Cannot encode " + value.getClass() + " as JSON", e);
+    }
+  }
 
   public static byte[] encode(Record value) {
     try {
@@ -42,6 +58,16 @@ public final class JsonCodec {
   public static <T> T decode(byte[] json, Class<T> type) {
     try {
       return requireValue(MAPPER.readValue(json, type), type);
+    } catch (IOException e) {
+      throw decodingError(e, type);
+    }
+  }
+
+  public static <T> T decode(byte[] json, List<byte[]> attachments, Class<T> type) {
+    try {
+      var reader =
+          MAPPER.readerFor(type).withAttribute(Attachments.class, new Attachments(attachments));
+      return requireValue(reader.<T>readValue(json), type);
     } catch (IOException e) {
       throw decodingError(e, type);
     }

@@ -1,5 +1,6 @@
 package io.kintsugi.gc;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.GcReport;
 import io.kintsugi.contract.GcContract.OriginGcReport;
@@ -8,7 +9,6 @@ import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
-import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /// Runs periodic garbage collection passes over all origins, one pass at a time.
 ///
-/// A pass acquires the [GcLease], retires segments whose grace period has ended, and runs an
+/// It runs on the node that holds the GC lease, and the catalog rejects its requests once the lease
+/// has changed hands. A pass retires segments whose grace period has ended, and runs an
 /// [OriginGcTask] and pack compaction on each eligible origin. All pending work is stored in the
 /// catalog, so a crash loses nothing.
 ///
@@ -57,11 +58,11 @@ final class GarbageCollector {
   /// Listing all packs and quarantined files only finds orphans, which are never urgent.
   private static final int PERIODS_PER_INVENTORY = 10;
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
   private final GcThrottle throttle;
   private final Duration period;
   private final SafeModeCoordinator safeMode;
-  private final GcLease lease;
+
   private final CompactionScheduler compaction;
   private final Map<String, String> states = new TreeMap<>();
   private final Set<String> overOrphanLimit = new HashSet<>();
@@ -82,16 +83,13 @@ final class GarbageCollector {
   private record FailureStreak(int count, String reason) {}
 
   GarbageCollector(
-      RuntimeEnvironment env,
-      GcThrottle throttle,
-      Duration period,
-      CompactionScheduler compaction) {
+      LeaseTerm env, GcThrottle throttle, Duration period, CompactionScheduler compaction) {
     this.env = env;
     this.throttle = throttle;
     this.period = period;
     this.compaction = compaction;
     safeMode = new SafeModeCoordinator(env);
-    lease = new GcLease(env);
+
     pressureEndNanos = env.nanos();
     nextInventoryNanos = env.nanos();
   }
@@ -112,7 +110,7 @@ final class GarbageCollector {
 
   Future<?> stop() {
     stopped = true;
-    return Future.all(lease.release(), compaction.close());
+    return compaction.close();
   }
 
   private void onSpaceExhausted() {
@@ -169,10 +167,7 @@ final class GarbageCollector {
     running = true;
     safeMode
         .checkAll()
-        .compose(_ -> lease.acquire())
-        .compose(grant ->
-            grant.acquired() ? collect(grant.epoch(), confirmedOriginId, manual) : skipPass(grant))
-        .eventually(lease::release)
+        .compose(_ -> collect(env.epoch(), confirmedOriginId, manual))
         .onComplete(result -> {
           running = false;
           lastPass = env.clock().instant();
@@ -197,13 +192,8 @@ final class GarbageCollector {
         .compose(snapshot -> collectOrigins(snapshot, epoch, confirmedOriginId));
   }
 
-  private Future<Void> skipPass(GcLeaseStatus grant) {
-    LOG.debug("GC pass skipped, lease is held elsewhere holder={}", grant.holder());
-    return Future.succeededFuture();
-  }
-
   private boolean shouldContinue() {
-    return !stopped && lease.isHeld();
+    return !stopped && env.isHeld();
   }
 
   private Future<Void> retireSegments(long epoch, int pagesLeft) {

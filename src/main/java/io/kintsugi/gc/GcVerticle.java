@@ -1,5 +1,7 @@
 package io.kintsugi.gc;
 
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -23,7 +25,7 @@ public final class GcVerticle extends VerticleBase {
   private static final long DEFAULT_COMPACT_PERIOD_MILLIS = 3_600_000;
   private static final int DEFAULT_RECORDS_PER_SECOND = 1_000;
 
-  private @Nullable GarbageCollector collector;
+  private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
@@ -45,24 +47,32 @@ public final class GcVerticle extends VerticleBase {
     if (compactPercent < 0 || compactPercent > 90) {
       return Future.failedFuture("gc: compactPercent must be 0 to 90");
     }
-    var compaction =
-        new CompactionScheduler(
+    runner =
+        new SingletonRunner(
             env,
-            new GcThrottle(recordsPerSecond),
-            compactPercent,
-            Duration.ofMillis(compactMillis));
-    var newCollector =
-        new GarbageCollector(
-            env, new GcThrottle(filesPerSecond), Duration.ofMillis(periodMillis), compaction);
-    collector = newCollector;
-    new GcRequestHandler(env, newCollector).register();
-    return env.bus()
-        .registered()
-        .compose(_ -> newCollector.start(Duration.ofMillis(Math.max(1, initialDelayMillis))));
+            CatalogLeaseContract.GC_LEASE,
+            term -> {
+              var compaction =
+                  new CompactionScheduler(
+                      term,
+                      new GcThrottle(recordsPerSecond),
+                      compactPercent,
+                      Duration.ofMillis(compactMillis));
+              var collector =
+                  new GarbageCollector(
+                      term,
+                      new GcThrottle(filesPerSecond),
+                      Duration.ofMillis(periodMillis),
+                      compaction);
+              term.onEnd(collector::stop);
+              new GcRequestHandler(term, collector).register();
+              return collector.start(Duration.ofMillis(Math.max(1, initialDelayMillis)));
+            });
+    return runner.start();
   }
 
   @Override
   public Future<?> stop() {
-    return collector == null ? Future.succeededFuture() : collector.stop();
+    return runner == null ? Future.succeededFuture() : runner.stop();
   }
 }

@@ -98,9 +98,9 @@ final class MetricsCollector {
 
   void start() {
     var bus = env.bus();
-    bus.subscribe(ScanContract.ISSUE_FOUND, this::onIssueFound);
-    bus.subscribe(ScanContract.SCAN_ENDED, this::onScanEnded);
-    bus.subscribe(HealContract.HEAL_ENDED, _ -> scheduleQueueRefresh());
+    bus.subscribe(ScanContract.ISSUE_FOUND.local(), this::onIssueFound);
+    bus.subscribe(ScanContract.SCAN_ENDED.local(), this::onScanEnded);
+    bus.subscribe(HealContract.HEAL_ENDED.local(), _ -> scheduleQueueRefresh());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
     poll("durability", CatalogContract.GET_DURABILITY, new GetDurability(), this::recordDurability);
     poll("queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), this::recordHealQueue);

@@ -4,7 +4,6 @@ import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CLASSIFY_ORPHANS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_DELETED;
 import static io.kintsugi.contract.catalog.CatalogGcContract.FIND_SPARSE_PACKS;
@@ -16,6 +15,8 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.db.SqlIds;
@@ -23,7 +24,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
-import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
 import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
@@ -41,6 +41,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
@@ -103,7 +104,7 @@ class CatalogCompactionIT {
   }
 
   private static long acquireLease() {
-    return catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
+    return catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
   }
 
   /// Commits an object whose shard 0 is in the old pack on o0.

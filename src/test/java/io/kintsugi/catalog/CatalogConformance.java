@@ -12,7 +12,6 @@ import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
 import static io.kintsugi.contract.catalog.CatalogContract.OPEN_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
-import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.GET_VERIFY_STATS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_GARBAGE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.SET_SAFE_MODE;
@@ -20,6 +19,8 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMPLETE_UPLOAD;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
@@ -48,7 +49,6 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
-import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetVerifyStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
 import io.kintsugi.contract.catalog.CatalogGcContract.SetSafeMode;
@@ -56,6 +56,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
@@ -201,7 +202,7 @@ abstract class CatalogConformance {
 
   @Test
   void garbageIsListedOnlyUnderCurrentLease() {
-    long epoch = call(ACQUIRE_GC_LEASE, new AcquireGcLease("node", false)).epoch();
+    long epoch = call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "node")).epoch();
     assertThat(
             call(LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch, "a", "i", 0, 1, false)).shards())
         .isEmpty();

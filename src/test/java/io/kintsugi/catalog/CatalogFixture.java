@@ -89,6 +89,7 @@ public final class CatalogFixture implements AutoCloseable {
             .put("postgres", uri())
             .put("originCount", 8)
             .put("leaseMillis", LEASE_MILLIS)
+            .put("singletonLeaseMillis", LEASE_MILLIS)
             .mergeIn(config);
     await(
         vertx.deployVerticle(new CatalogVerticle(), new DeploymentOptions().setConfig(fullConfig)));

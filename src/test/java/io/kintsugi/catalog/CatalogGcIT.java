@@ -6,7 +6,6 @@ import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
-import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CLASSIFY_ORPHANS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_DELETED;
 import static io.kintsugi.contract.catalog.CatalogGcContract.GET_GARBAGE_STATS;
@@ -22,6 +21,9 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.RELEASE_LEASE;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
@@ -38,7 +40,6 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
-import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
@@ -61,6 +62,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
@@ -140,7 +143,7 @@ class CatalogGcIT {
   }
 
   private static long acquireLease() {
-    return catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
+    return catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
   }
 
   private static long retire() {
@@ -743,15 +746,14 @@ class CatalogGcIT {
   @Test
   void gcRequestsRequireCurrentLease() {
     long oldEpoch = acquireLease();
-    assertThat(catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("you", false)).acquired())
-        .isFalse();
+    assertThat(catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "you")).acquired()).isFalse();
     catalog.sql("UPDATE lease SET lease_until = now() - interval '1 second'");
     assertThat(
             catalog
                 .expectFailure(RETIRE_SEGMENTS, new RetireSegments(oldEpoch, 1, false))
                 .detail("what"))
         .isEqualTo("lease");
-    var newLease = catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("you", false));
+    var newLease = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "you"));
     assertThat(newLease.acquired()).isTrue();
     assertThat(newLease.epoch()).isGreaterThan(oldEpoch);
     assertThat(
@@ -762,10 +764,10 @@ class CatalogGcIT {
     var request = new ListGarbageShards(oldEpoch, "o0", INCARNATION, 0, 1, false);
     assertThat(catalog.expectFailure(LIST_GARBAGE_SHARDS, request).detail("what"))
         .isEqualTo("lease");
-    assertThat(catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).holder())
+    assertThat(catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).holder())
         .isEqualTo("you");
-    catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("you", true));
-    assertThat(catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).acquired()).isTrue();
+    catalog.call(RELEASE_LEASE, new ReleaseLease(GC_LEASE, "you"));
+    assertThat(catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).acquired()).isTrue();
   }
 
   @Test

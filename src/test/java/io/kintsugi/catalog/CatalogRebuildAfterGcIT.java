@@ -3,7 +3,6 @@ package io.kintsugi.catalog;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_DELETED;
 import static io.kintsugi.contract.catalog.CatalogGcContract.GET_VERIFY_STATS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_GARBAGE_SHARDS;
@@ -20,6 +19,8 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogOriginContract.SAVE_ORIGIN_ROW;
 import static io.kintsugi.contract.catalog.CatalogOutageContract.LIST_OUTAGES;
 import static io.kintsugi.contract.catalog.CatalogOutageContract.MARK_LOST;
@@ -30,7 +31,6 @@ import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetVerifyStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
@@ -51,6 +51,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ListOutages;
 import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
@@ -102,7 +103,7 @@ class CatalogRebuildAfterGcIT {
   }
 
   private static long acquireLease(CatalogFixture catalog) {
-    return catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
+    return catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
   }
 
   private static void advancePastGrace(CatalogFixture catalog) {

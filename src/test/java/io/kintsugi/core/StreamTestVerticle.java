@@ -35,7 +35,12 @@ public final class StreamTestVerticle extends VerticleBase {
   }
 
   public static StreamTestVerticle deploy(Vertx vertx, StreamMultiplexer.Timeouts timeouts) {
-    var verticle = new StreamTestVerticle("node-1", timeouts);
+    return deploy(vertx, "node-1", timeouts);
+  }
+
+  public static StreamTestVerticle deploy(
+      Vertx vertx, String node, StreamMultiplexer.Timeouts timeouts) {
+    var verticle = new StreamTestVerticle(node, timeouts);
     awaitResult(vertx.deployVerticle(verticle));
     return verticle;
   }

@@ -2,6 +2,7 @@ package io.kintsugi.gc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.CompactionStats;
@@ -334,13 +335,15 @@ class GcVerticleTest {
   }
 
   @Test
-  void skipsPassWhileAnotherNodeHoldsLease() {
+  void startsOnlyAfterAnotherNodeGivesUpLease() {
     addGarbage("a", 3);
-    store.catalog.otherLeaseHolder = "node-2/gc/1";
+    store.catalog.leases.otherHolder = "node-2/1";
+    store.catalog.leases.leaseMillis = 200;
     deploy();
-    run();
+    assertThatThrownBy(this::run).hasMessageContaining("No handler");
     assertThat(store.log).isEmpty();
-    store.catalog.otherLeaseHolder = null;
+    store.catalog.leases.otherHolder = null;
+    await().ignoreExceptions().until(() -> run() != null);
     run();
     assertThat(store.catalog.garbage.get("a")).isEmpty();
   }

@@ -6,7 +6,6 @@ import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShardPage;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
-import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
 import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
@@ -22,19 +21,18 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.jspecify.annotations.Nullable;
 
 /// The garbage collection state of [InMemoryCatalog] for origins `a` and `b`. Tests supply the
 /// garbage and the orphan decisions.
 public final class FakeCatalogGc {
-  public static final long EPOCH = 17;
+  public static final long EPOCH = FakeLeases.EPOCH;
   public static final long FILE_COUNT = 500;
   public final Map<String, List<GarbageShard>> garbage = new ConcurrentHashMap<>();
   public final Map<String, OrphanClassification> orphanDecisions = new ConcurrentHashMap<>();
   public final Map<String, List<VerifySample>> verifyStats = new ConcurrentHashMap<>();
   public final Map<String, String> storedSafeModes = new ConcurrentHashMap<>();
   public final Map<String, Long> orphans = new ConcurrentHashMap<>();
-  public volatile @Nullable String otherLeaseHolder;
+  public final FakeLeases leases = new FakeLeases();
   public volatile int samplesInSafeMode;
 
   /// The received operations, in order.
@@ -43,16 +41,7 @@ public final class FakeCatalogGc {
   FakeCatalogGc() {}
 
   public void register(MessageBus bus) {
-    handle(
-        bus,
-        CatalogGcContract.ACQUIRE_GC_LEASE,
-        request -> {
-          var other = otherLeaseHolder;
-          if (request.release() || other != null) {
-            return new GcLeaseStatus(false, 0, 60_000, other);
-          }
-          return new GcLeaseStatus(true, EPOCH, 60_000, request.holder());
-        });
+    leases.register(bus);
     handle(
         bus,
         CatalogGcContract.RETIRE_SEGMENTS,

@@ -3,7 +3,9 @@ package io.kintsugi.catalog.gc;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 
+import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -159,7 +161,7 @@ public final class GarbageShardRepository {
                 .map(moreHistory -> moreTombstones || moreHistory))
         .compose(more ->
             db.inTransaction(tx ->
-                    GcLeaseRepository.requireEpoch(tx, request.epoch())
+                    LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
                         .compose(_ ->
                             Database.run(
                                 tx,
@@ -199,7 +201,7 @@ public final class GarbageShardRepository {
   public Future<GarbageShardPage> list(ListGarbageShards request) {
     requireMax(request.max());
     return db.inTransaction(tx ->
-            GcLeaseRepository.requireEpoch(tx, request.epoch())
+            LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
                 .compose(_ ->
                     Database.run(
                         tx,

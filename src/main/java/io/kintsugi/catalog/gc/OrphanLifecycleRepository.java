@@ -4,7 +4,9 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 
+import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
@@ -188,7 +190,7 @@ public final class OrphanLifecycleRepository {
 
   private Future<PageResult> classifyPage(SqlConnection tx, ClassifyOrphans request) {
     var after = request.after() == null ? "" : request.after();
-    return GcLeaseRepository.requireEpoch(tx, request.epoch())
+    return LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
         .compose(_ -> Database.run(tx, LOCK_PAGE, request.originId(), after, request.max()))
         .compose(rows -> classifyFiles(tx, request, SqlRows.strings(rows)));
   }

@@ -4,8 +4,10 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -138,7 +140,7 @@ public final class PackCompactionRepository {
             .distinct()
             .toArray(UUID[]::new);
     return db.inTransaction(tx ->
-            GcLeaseRepository.requireEpoch(tx, request.epoch())
+            LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
                 .compose(_ -> {
                   var sessions = WriteSessionRepository.lock(tx, request.sessionId());
                   var live = Database.run(tx, LOCK_LIVE, ids);

@@ -12,9 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// reference to the returned data can be committed. Requests with an `epoch` fail with CONFLICT
 /// (`what=lease`) unless it is the epoch of the current GC lease.
 public final class CatalogGcContract {
-  public static final RpcMethod<AcquireGcLease, GcLeaseStatus> ACQUIRE_GC_LEASE =
-      new RpcMethod<>(
-          "catalog.call.acquire-gc-lease.v1", AcquireGcLease.class, GcLeaseStatus.class);
+
   public static final RpcMethod<RetireSegments, SegmentsRetired> RETIRE_SEGMENTS =
       new RpcMethod<>(
           "catalog.call.retire-segments.v1", RetireSegments.class, SegmentsRetired.class, 60_000);
@@ -49,18 +47,6 @@ public final class CatalogGcContract {
       new RpcMethod<>("catalog.call.get-verify-stats.v1", GetVerifyStats.class, VerifyStats.class);
   public static final RpcMethod<SetSafeMode, EmptyResponse> SET_SAFE_MODE =
       new RpcMethod<>("catalog.call.set-safe-mode.v1", SetSafeMode.class, EmptyResponse.class);
-
-  /// Acquires or renews the exclusive GC lease.
-  ///
-  /// @param release releases the lease instead
-  public record AcquireGcLease(String holder, boolean release) {}
-
-  /// The result of [AcquireGcLease].
-  ///
-  /// @param epoch the fencing token to send with requests made under the lease
-  /// @param holder the current holder, or null if there is none
-  public record GcLeaseStatus(
-      boolean acquired, long epoch, long leaseMillis, @Nullable String holder) {}
 
   /// Converts the locations of segments that have been dead for the grace period into garbage
   /// shards. Also purges tombstones, old task history and garbage shards of removed or replaced

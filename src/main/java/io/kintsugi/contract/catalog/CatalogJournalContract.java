@@ -19,7 +19,7 @@ public final class CatalogJournalContract {
 
   /// Published when the catalog is fenced or unfenced.
   public static final Topic<FenceState> FENCE_CHANGED =
-      new Topic<>("catalog.event.fence-changed.v1", FenceState.class);
+      new Topic<>("catalog.event.fence-changed.v1", FenceState.class).local();
 
   public static final RpcMethod<GetJournalState, JournalState> GET_JOURNAL_STATE =
       new RpcMethod<>(
@@ -27,7 +27,7 @@ public final class CatalogJournalContract {
   public static final RpcMethod<ReadChanges, ChangePage> READ_CHANGES =
       new RpcMethod<>("catalog.call.read-changes.v1", ReadChanges.class, ChangePage.class);
   public static final RpcMethod<SetFence, FenceState> SET_FENCE =
-      new RpcMethod<>("catalog.call.set-fence.v1", SetFence.class, FenceState.class);
+      new RpcMethod<>("catalog.call.set-fence.v1", SetFence.class, FenceState.class).local();
 
   /// Copies all journaled tables in one transaction and returns the sequence number of that state.
   /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// UNAVAILABLE if the origin's marker is not verified or the request names another incarnation.
 public final class OriginContract {
   public static final Topic<OriginState> ORIGIN_CHANGED =
-      new Topic<>("origin.event.origin-changed.v1", OriginState.class);
+      new Topic<>("origin.event.origin-changed.v1", OriginState.class).local();
 
   /// Published, at most once a second, when a placement gets too few origins for lack of space.
   public static final Topic<SpaceExhausted> SPACE_EXHAUSTED =

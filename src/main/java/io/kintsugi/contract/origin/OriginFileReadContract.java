@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// `what=unread` concerns only the requested file.
 public final class OriginFileReadContract {
   public static final Topic<OriginState> FILE_ORIGIN_CHANGED =
-      new Topic<>("origin.event.file-origin-changed.v1", OriginState.class);
+      new Topic<>("origin.event.file-origin-changed.v1", OriginState.class).local();
 
   /// Lists the file origins, which [OriginContract#LIST_ORIGINS] excludes.
   public static final RpcMethod<ListFileOrigins, Origins> LIST_FILE_ORIGINS =

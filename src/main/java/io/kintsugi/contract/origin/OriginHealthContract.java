@@ -12,7 +12,7 @@ public final class OriginHealthContract {
   /// Published once when no shard origin is healthy or degraded, and again only after one has
   /// recovered.
   public static final Topic<AllOriginsUnhealthy> ALL_ORIGINS_UNHEALTHY =
-      new Topic<>("origin.event.all-origins-unhealthy.v1", AllOriginsUnhealthy.class);
+      new Topic<>("origin.event.all-origins-unhealthy.v1", AllOriginsUnhealthy.class).local();
 
   public static final RpcMethod<GetOriginHealth, OriginHealth> GET_ORIGIN_HEALTH =
       new RpcMethod<>(

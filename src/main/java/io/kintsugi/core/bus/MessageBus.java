@@ -2,6 +2,7 @@ package io.kintsugi.core.bus;
 
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.vertx.core.Future;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -10,10 +11,18 @@ import java.util.function.Function;
 /// Delivery is at most once. Records are passed by reference within a JVM and as JSON between
 /// nodes, where unknown fields are ignored. A request always fails with a [KintsugiException]: the
 /// handler's own, `UNAVAILABLE` if no handler is registered, or `TIMEOUT`.
+///
+/// In a cluster, the [RpcMethod.Scope] of a call selects the node. A request to a node that is
+/// unreachable fails with `UNAVAILABLE`, and one in flight when it becomes so with `TIMEOUT`.
 public interface MessageBus {
+  /// A handler or subscription. It ends with its verticle unless it is cancelled earlier.
+  interface Registration {
+    void cancel();
+  }
+
   <E extends Record> void publish(Topic<E> topic, E event);
 
-  <E extends Record> void subscribe(Topic<E> topic, Consumer<E> listener);
+  <E extends Record> Registration subscribe(Topic<E> topic, Consumer<E> listener);
 
   /// Sends a request with the method's default timeout.
   default <Q extends Record, A extends Record> Future<A> request(
@@ -29,9 +38,15 @@ public interface MessageBus {
   <Q extends Record, A extends Record> Future<A> requestWithBody(
       ByteStreamSink body, RpcMethod<Q, A> method, Q request);
 
-  <Q extends Record, A extends Record> void handle(
+  <Q extends Record, A extends Record> Registration handle(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler);
 
   /// Completes when all subscribers and handlers registered so far are reachable.
   Future<Void> registered();
+
+  /// Returns whether this node is configured as part of a cluster, even if it is alone right now.
+  boolean isClustered();
+
+  /// Returns the sorted names of the other nodes that answer heartbeats.
+  List<String> reachablePeers();
 }

@@ -2,30 +2,58 @@ package io.kintsugi.core.bus;
 
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.MessageCodec;
+import io.vertx.core.tracing.TracingPolicy;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Carries a record over the event bus, by reference within a JVM and as JSON between nodes. The
-/// receiver supplies the expected type, so no class name is transmitted.
+/// receiver supplies the expected type, so no class name is transmitted. [InlineBytes] follow the
+/// JSON as binary attachments.
 public final class MessageEnvelope {
+  private static final byte[] NO_JSON = new byte[0];
+
   private final @Nullable Record record;
   private final byte[] json;
+  private final List<byte[]> attachments;
 
-  private MessageEnvelope(@Nullable Record record, byte[] json) {
+  private MessageEnvelope(@Nullable Record record, byte[] json, List<byte[]> attachments) {
     this.record = record;
     this.json = json;
+    this.attachments = attachments;
   }
 
   public static MessageEnvelope of(Record record) {
-    return new MessageEnvelope(record, new byte[0]);
+    return new MessageEnvelope(record, NO_JSON, List.of());
+  }
+
+  /// Returns new delivery options that select this class's codec.
+  static DeliveryOptions options() {
+    return new DeliveryOptions().setCodecName(Codec.NAME).setTracingPolicy(TracingPolicy.IGNORE);
   }
 
   public <T extends Record> T unwrap(Class<T> type) {
-    return type.isInstance(record) ? type.cast(record) : JsonCodec.decode(bytes(), type);
+    if (type.isInstance(record)) {
+      return type.cast(record);
+    }
+    var serialized = serialized();
+    return JsonCodec.decode(serialized.json, serialized.attachments, type);
   }
 
-  private byte[] bytes() {
-    return record == null ? json : JsonCodec.encode(record);
+  /// Returns the form in which the record travels between nodes.
+  MessageEnvelope serialized() {
+    if (record == null) {
+      return this;
+    }
+    var collected = new ArrayList<byte[]>();
+    return new MessageEnvelope(null, JsonCodec.encode(record, collected), collected);
+  }
+
+  /// Returns the size of a serialized envelope.
+  int sizeBytes() {
+    return json.length + attachments.stream().mapToInt(bytes -> bytes.length).sum();
   }
 
   /// The event bus codec. `alwaysJson` also serializes local messages, so that tests find records
@@ -36,20 +64,28 @@ public final class MessageEnvelope {
 
     @Override
     public void encodeToWire(Buffer wire, MessageEnvelope envelope) {
-      var bytes = envelope.bytes();
-      wire.appendInt(bytes.length).appendBytes(bytes);
+      var serialized = envelope.serialized();
+      wire.appendInt(serialized.attachments.size());
+      wire.appendInt(serialized.json.length).appendBytes(serialized.json);
+      serialized.attachments.forEach(bytes -> wire.appendInt(bytes.length).appendBytes(bytes));
     }
 
     @Override
     public MessageEnvelope decodeFromWire(int position, Buffer wire) {
-      int length = wire.getInt(position);
-      int start = position + Integer.BYTES;
-      return new MessageEnvelope(null, wire.getBytes(start, start + length));
+      int attachmentCount = wire.getInt(position);
+      var parts = new ArrayList<byte[]>();
+      int next = position + Integer.BYTES;
+      while (parts.size() <= attachmentCount) {
+        int start = next + Integer.BYTES;
+        next = start + wire.getInt(next);
+        parts.add(wire.getBytes(start, next));
+      }
+      return new MessageEnvelope(null, parts.getFirst(), parts.subList(1, parts.size()));
     }
 
     @Override
     public MessageEnvelope transform(MessageEnvelope envelope) {
-      return alwaysJson ? new MessageEnvelope(null, envelope.bytes()) : envelope;
+      return alwaysJson ? envelope.serialized() : envelope;
     }
 
     @Override

@@ -1,19 +1,58 @@
 package io.kintsugi.core.bus;
 
+import org.jspecify.annotations.Nullable;
+
 /// A typed request/response address on the [MessageBus]. Each request goes to one handler.
 ///
 /// @param address `<feature>.call.<imperative>.v<major>`, optionally followed by `@<target>`
 /// @param timeoutMillis how long the caller waits; after a timeout the outcome is unknown
+/// @param node the node that must handle the request, or null to choose one by `scope`
 public record RpcMethod<Q extends Record, A extends Record>(
-    String address, Class<Q> requestType, Class<A> responseType, long timeoutMillis) {
+    String address,
+    Class<Q> requestType,
+    Class<A> responseType,
+    long timeoutMillis,
+    Scope scope,
+    @Nullable String node) {
   public static final long DEFAULT_TIMEOUT_MILLIS = 30_000;
+
+  /// Determines which node of a cluster handles a request.
+  public enum Scope {
+    /// The caller's node.
+    LOCAL,
+    /// The caller's node if it has a handler, otherwise any reachable node that has one.
+    LOCAL_FIRST,
+    /// The node that holds the service's lease. A request waits while the lease changes hands.
+    SINGLETON
+  }
 
   public RpcMethod(String address, Class<Q> requestType, Class<A> responseType) {
     this(address, requestType, responseType, DEFAULT_TIMEOUT_MILLIS);
   }
 
-  /// Returns this method addressed to a specific target, such as an origin.
+  public RpcMethod(
+      String address, Class<Q> requestType, Class<A> responseType, long timeoutMillis) {
+    this(address, requestType, responseType, timeoutMillis, Scope.LOCAL_FIRST, null);
+  }
+
+  /// Returns this method addressed to a specific target, such as an origin. Only the node that owns
+  /// the target registers a handler for it.
   public RpcMethod<Q, A> at(String target) {
-    return new RpcMethod<>(address + "@" + target, requestType, responseType, timeoutMillis);
+    return new RpcMethod<>(
+        address + "@" + target, requestType, responseType, timeoutMillis, scope, node);
+  }
+
+  /// Returns this method addressed to the named node, whatever its scope.
+  public RpcMethod<Q, A> onNode(String name) {
+    return new RpcMethod<>(address, requestType, responseType, timeoutMillis, scope, name);
+  }
+
+  public RpcMethod<Q, A> local() {
+    return new RpcMethod<>(address, requestType, responseType, timeoutMillis, Scope.LOCAL, node);
+  }
+
+  public RpcMethod<Q, A> singleton() {
+    return new RpcMethod<>(
+        address, requestType, responseType, timeoutMillis, Scope.SINGLETON, node);
   }
 }

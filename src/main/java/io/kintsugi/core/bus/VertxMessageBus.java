@@ -13,10 +13,10 @@ import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.EventBus;
 import io.vertx.core.eventbus.Message;
 import io.vertx.core.eventbus.ReplyException;
-import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -35,18 +35,26 @@ public final class VertxMessageBus implements MessageBus {
   /// How long to wait after a body fails for the handler's error, which is usually more specific.
   private static final long HANDLER_ERROR_WAIT_MILLIS = 500;
 
+  /// Covers the expiry of a lease and the start of its next holder.
+  private static final long TAKEOVER_WAIT_MILLIS = 15_000;
+
+  private static final long TAKEOVER_POLL_MILLIS = 100;
+
   private final Vertx vertx;
+  private final ClusterRouter router;
   private final EventBus eventBus;
   private final List<Future<Void>> registrations = new ArrayList<>();
 
   public VertxMessageBus(Vertx vertx) {
     this.vertx = vertx;
     eventBus = vertx.eventBus();
+    router = ClusterRouter.of(vertx);
     installCodecs(eventBus);
   }
 
   /// Makes [#registered] also wait for this registration.
   public void addRegistration(Future<Void> registration) {
+    registrations.removeIf(Future::succeeded);
     registrations.add(registration);
   }
 
@@ -63,29 +71,71 @@ public final class VertxMessageBus implements MessageBus {
 
   @Override
   public <E extends Record> void publish(Topic<E> topic, E event) {
-    eventBus.publish(topic.address(), MessageEnvelope.of(event), options());
+    var envelope = MessageEnvelope.of(event);
+    eventBus.publish(topic.address(), envelope, options());
+    if (topic.broadcast() && router.isClustered()) {
+      router.broadcast(topic.address(), envelope, options());
+    }
   }
 
   @Override
-  public <E extends Record> void subscribe(Topic<E> topic, Consumer<E> listener) {
+  public <E extends Record> Registration subscribe(Topic<E> topic, Consumer<E> listener) {
     var consumer =
-        eventBus.<MessageEnvelope>consumer(
+        eventBus.<MessageEnvelope>localConsumer(
             topic.address(),
             message -> {
-              TraceContext.set(message.headers().get(TraceContext.HEADER));
-              listener.accept(message.body().unwrap(topic.type()));
+              if (topic.broadcast() || !message.headers().contains(ClusterRouter.TO_HEADER)) {
+                TraceContext.set(message.headers().get(TraceContext.HEADER));
+                listener.accept(message.body().unwrap(topic.type()));
+              }
             });
-    registrations.add(consumer.completion());
+    addRegistration(consumer.completion());
+    return consumer::unregister;
   }
 
   @Override
   public <Q extends Record, A extends Record> Future<A> request(
       RpcMethod<Q, A> method, Q request, long timeoutMillis) {
-    return eventBus
-        .<MessageEnvelope>request(
-            method.address(), MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis))
+    return send(method, MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis), 0)
         .map(message -> message.body().unwrap(method.responseType()))
         .recover(cause -> Future.failedFuture(translateFailure(method, cause)));
+  }
+
+  /// Sends a request to the node that the method's scope selects.
+  ///
+  /// @param waitedMillis how long the request has waited for a singleton to start
+  private Future<Message<MessageEnvelope>> send(
+      RpcMethod<?, ?> method, MessageEnvelope request, DeliveryOptions options, long waitedMillis) {
+    var address = method.address();
+    var node = method.node();
+    if (node != null && router.isRemote(node)) {
+      var peer = router.findPeer(node);
+      return peer == null
+          ? failLater(PeerLink.unreachable(node))
+          : router.request(peer, address, request, options);
+    }
+    if (node == null
+        && router.isClustered()
+        && method.scope() != RpcMethod.Scope.LOCAL
+        && !router.hasLocalHandler(address)) {
+      var peer = router.findHandler(address);
+      if (peer != null) {
+        return router.request(peer, address, request, options);
+      }
+      if (method.scope() == RpcMethod.Scope.SINGLETON
+          && waitedMillis < TAKEOVER_WAIT_MILLIS
+          && options.getSendTimeout() > TAKEOVER_POLL_MILLIS) {
+        options.setSendTimeout(options.getSendTimeout() - TAKEOVER_POLL_MILLIS);
+        return vertx
+            .timer(TAKEOVER_POLL_MILLIS)
+            .compose(_ -> send(method, request, options, waitedMillis + TAKEOVER_POLL_MILLIS));
+      }
+    }
+    return eventBus.request(address, request, options);
+  }
+
+  private <T> Future<T> failLater(KintsugiException failure) {
+    return vertx.timer(1).compose(_ -> Future.failedFuture(failure));
   }
 
   @Override
@@ -117,12 +167,23 @@ public final class VertxMessageBus implements MessageBus {
   }
 
   @Override
-  public <Q extends Record, A extends Record> void handle(
+  public <Q extends Record, A extends Record> Registration handle(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
     var consumer =
-        eventBus.<MessageEnvelope>consumer(
+        eventBus.<MessageEnvelope>localConsumer(
             method.address(), message -> dispatch(method, handler, message));
-    registrations.add(consumer.completion());
+    if (method.scope() != RpcMethod.Scope.LOCAL) {
+      router.addHandler(method.address());
+      var removed = new AtomicBoolean();
+      // Runs on cancellation and when the verticle is undeployed.
+      consumer.endHandler(_ -> {
+        if (!removed.getAndSet(true)) {
+          router.removeHandler(method.address());
+        }
+      });
+    }
+    addRegistration(consumer.completion());
+    return consumer::unregister;
   }
 
   /// Invokes the handler and replies even if it throws, because a timeout would leave the outcome
@@ -183,11 +244,18 @@ public final class VertxMessageBus implements MessageBus {
     return Future.all(registrations).mapEmpty();
   }
 
+  @Override
+  public boolean isClustered() {
+    return router.isClustered();
+  }
+
+  @Override
+  public List<String> reachablePeers() {
+    return router.reachablePeers();
+  }
+
   private static DeliveryOptions options() {
-    var options =
-        new DeliveryOptions()
-            .setCodecName(MessageEnvelope.Codec.NAME)
-            .setTracingPolicy(TracingPolicy.IGNORE);
+    var options = MessageEnvelope.options().setLocalOnly(true);
     var trace = TraceContext.current();
     return trace == null ? options : options.addHeader(TraceContext.HEADER, trace);
   }

@@ -3,9 +3,10 @@ package io.kintsugi.core.stream;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.FailureBody;
+import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.eventbus.MessageProducer;
 import io.vertx.core.internal.ContextInternal;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// The base class of both stream ends: handshake, failure propagation, pings and timeouts. Handlers
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 abstract class StreamEndpoint {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  private record Peer(StreamFrame.Address address, MessageProducer<StreamFrame> producer) {}
+  private record Peer(StreamFrame.Address address, Function<StreamFrame, Future<Void>> sender) {}
 
   final StreamMultiplexer multiplexer;
   final long streamId;
@@ -48,7 +49,7 @@ abstract class StreamEndpoint {
   abstract StreamFrame.Kind handshakeKind();
 
   final void setPeer(StreamFrame.Address address) {
-    peer = new Peer(address, multiplexer.producerFor(address.multiplexer()));
+    peer = new Peer(address, multiplexer.senderTo(address));
   }
 
   final boolean hasPeer() {
@@ -104,9 +105,15 @@ abstract class StreamEndpoint {
   final void sendFrame(StreamFrame.Kind kind, long number, Buffer data) {
     if (peer != null) {
       lastSentNanos = System.nanoTime();
-      peer.producer()
-          .write(new StreamFrame(kind, peer.address().streamId(), number, self, data))
+      peer.sender()
+          .apply(new StreamFrame(kind, peer.address().streamId(), number, self, data))
           .onFailure(cause -> fail(unreachable().withCause(cause), false));
+    }
+  }
+
+  final void onNodeUnreachable(String node) {
+    if (peer != null && peer.address().node().equals(node)) {
+      context.dispatch(unreachable(), reason -> fail(reason, false));
     }
   }
 

@@ -6,7 +6,9 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.FailureBody;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.MessageCodec;
+import io.vertx.core.tracing.TracingPolicy;
 
 /// One message of the byte stream protocol.
 ///
@@ -59,7 +61,13 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
   }
 
   /// Identifies a stream endpoint.
-  public record Address(String multiplexer, long streamId) {}
+  public record Address(String multiplexer, long streamId) {
+    /// Returns the node of the multiplexer, whose address is `stream.<node>.<id>`.
+    String node() {
+      int start = multiplexer.indexOf('.') + 1;
+      return multiplexer.substring(start, Math.max(start, multiplexer.lastIndexOf('.')));
+    }
+  }
 
   static final Buffer NO_DATA = Buffer.buffer(0);
 
@@ -70,6 +78,14 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
   /// The event bus codec. Local frames are passed by reference and must not be modified.
   public static final class Codec implements MessageCodec<StreamFrame, StreamFrame> {
     static final String NAME = "kintsugi.frame";
+
+    /// Returns new delivery options for a frame that stays on this node.
+    public static DeliveryOptions options() {
+      return new DeliveryOptions()
+          .setCodecName(NAME)
+          .setTracingPolicy(TracingPolicy.IGNORE)
+          .setLocalOnly(true);
+    }
 
     @Override
     public void encodeToWire(Buffer wire, StreamFrame frame) {
@@ -82,6 +98,8 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
           .appendBytes(multiplexer)
           .appendInt(frame.data().length())
           .appendBuffer(frame.data());
+      // The receiver gets a copy and cannot return this node's memory to its pool.
+      BufferLease.release(frame.data());
     }
 
     @Override

@@ -2,6 +2,8 @@ package io.kintsugi.core.stream;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.ClusterRouter;
+import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.vertx.core.Closeable;
@@ -10,14 +12,15 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.EventBus;
-import io.vertx.core.eventbus.MessageProducer;
 import io.vertx.core.internal.ContextInternal;
-import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The production [StreamTransport]. All streams of a verticle share one event bus address, because
 /// registering an address costs more than most streams. When the verticle stops, open streams fail
@@ -40,14 +43,13 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
         new Timeouts(1_000, 3_000, 30_000, Duration.ofMinutes(10).toMillis());
   }
 
-  private static final DeliveryOptions OPTIONS =
-      new DeliveryOptions()
-          .setCodecName(StreamFrame.Codec.NAME)
-          .setTracingPolicy(TracingPolicy.IGNORE);
+  private static final DeliveryOptions OPTIONS = StreamFrame.Codec.options();
 
+  private static final Logger LOG = LoggerFactory.getLogger(StreamMultiplexer.class);
   private static final int MAX_EARLY_FAILURES = 1_024;
 
   private final EventBus eventBus;
+  private final ClusterRouter router;
   private final ContextInternal context;
   private final String address;
   private final Timeouts timeouts;
@@ -72,10 +74,13 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     this.timeouts = timeouts;
     eventBus = vertx.eventBus();
     context = ((ContextInternal) vertx.getOrCreateContext()).unwrap();
-    VertxMessageBus.installCodecs(eventBus);
+    router = ClusterRouter.of(vertx);
+    new VertxMessageBus(vertx).subscribe(PeerEvent.PEER_CHANGED, this::onPeerChanged);
     address = "stream." + node + "." + TraceContext.newId();
     registered =
-        eventBus.<StreamFrame>consumer(address, message -> receive(message.body())).completion();
+        eventBus
+            .<StreamFrame>localConsumer(address, message -> receive(message.body()))
+            .completion();
     vertx.setPeriodic(timeouts.tickMillis(), _ -> tick());
     context.closeFuture().add(this);
   }
@@ -148,8 +153,17 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return streams.size();
   }
 
-  MessageProducer<StreamFrame> producerFor(String multiplexer) {
-    return eventBus.sender(multiplexer, OPTIONS);
+  Function<StreamFrame, Future<Void>> senderTo(StreamFrame.Address peer) {
+    return router.isRemote(peer.node())
+        ? router.frameSender(peer.node(), peer.multiplexer())
+        : eventBus.<StreamFrame>sender(peer.multiplexer(), OPTIONS)::write;
+  }
+
+  private void onPeerChanged(PeerEvent event) {
+    if (!event.reachable()) {
+      new ArrayList<>(streams.values())
+          .forEach(endpoint -> endpoint.onNodeUnreachable(event.node()));
+    }
   }
 
   private void receive(StreamFrame frame) {
@@ -176,7 +190,9 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
               0,
               from,
               StreamFrame.encodeFailure(reason));
-      eventBus.send(frame.from().multiplexer(), response, OPTIONS);
+      senderTo(frame.from())
+          .apply(response)
+          .onFailure(cause -> LOG.trace("Failed to reject frame", cause));
     }
   }
 

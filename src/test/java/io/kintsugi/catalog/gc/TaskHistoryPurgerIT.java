@@ -1,12 +1,13 @@
 package io.kintsugi.catalog.gc;
 
-import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.CatalogFixture;
-import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -40,7 +41,7 @@ class TaskHistoryPurgerIT {
           "INSERT INTO scan_issue (scan_id, type, severity, bucket, object, version_id,"
               + " write_id, description, detected)"
               + " SELECT scan_id, 'x', 1, 'b', 'o', '', '', 'd', now() FROM scan");
-      var epoch = catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
+      var epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
       int requests = 1;
       while (catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 100, false)).more()) {
         requests++;

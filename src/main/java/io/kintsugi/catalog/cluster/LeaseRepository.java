@@ -1,0 +1,111 @@
+package io.kintsugi.catalog.cluster;
+
+import io.kintsugi.catalog.db.CatalogErrors;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+
+/// Stores named, exclusive leases with fencing epochs. Expiry uses PostgreSQL's clock.
+///
+/// The epoch is part of a unique key. The key-share lock of [#requireEpoch] therefore delays a
+/// takeover, which changes the epoch, but not a renewal.
+public final class LeaseRepository {
+  /// An expired lease that nobody else has taken keeps its epoch.
+  private static final String RENEW =
+      "UPDATE lease SET lease_until = clock_timestamp() + $3 * interval '1 ms'"
+          + " WHERE name = $1 AND holder = $2 RETURNING epoch";
+
+  /// Skips a locked row, so that a slow transaction under one lease cannot delay other renewals.
+  private static final String TAKE =
+      """
+      WITH taken AS (
+        UPDATE lease SET holder = $2, epoch = epoch + 1,
+               lease_until = clock_timestamp() + $3 * interval '1 ms'
+         WHERE name = (SELECT name FROM lease WHERE name = $1 AND lease_until < clock_timestamp()
+                          FOR UPDATE SKIP LOCKED)
+        RETURNING holder, epoch
+      ), created AS (
+        INSERT INTO lease (name, holder, epoch, lease_until)
+        SELECT $1, $2, 1, clock_timestamp() + $3 * interval '1 ms'
+         WHERE NOT EXISTS (SELECT FROM lease WHERE name = $1)
+        ON CONFLICT DO NOTHING
+        RETURNING holder, epoch
+      )
+      SELECT holder, epoch FROM taken
+      UNION ALL SELECT holder, epoch FROM created
+      UNION ALL SELECT holder, epoch FROM lease WHERE name = $1 AND lease_until > clock_timestamp()
+      """;
+
+  private static final String RELEASE =
+      "UPDATE lease SET lease_until = '-infinity', holder = '' WHERE name = $1 AND holder = $2";
+
+  private static final String CHECK =
+      "SELECT FROM lease WHERE name = $1 AND epoch = $2"
+          + " AND lease_until > clock_timestamp() FOR KEY SHARE";
+
+  private final Database db;
+  private final long leaseMillis;
+
+  public LeaseRepository(Database db, long leaseMillis) {
+    this.db = db;
+    this.leaseMillis = leaseMillis;
+  }
+
+  public Future<LeaseStatus> acquire(AcquireLease request) {
+    SqlIds.requireText("name", request.name());
+    SqlIds.requireText("holder", request.holder());
+    if (request.holder().isEmpty()) {
+      throw CatalogErrors.invalid("holder must not be empty");
+    }
+    return db.query(RENEW, request.name(), request.holder(), (double) leaseMillis)
+        .compose(rows ->
+            rows.size() == 0
+                ? take(request)
+                : Future.succeededFuture(
+                    new LeaseStatus(
+                        true, rows.iterator().next().getLong(0), leaseMillis, request.holder())));
+  }
+
+  private Future<LeaseStatus> take(AcquireLease request) {
+    return db.query(TAKE, request.name(), request.holder(), (double) leaseMillis)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            return new LeaseStatus(false, 0, leaseMillis, null);
+          }
+          var row = rows.iterator().next();
+          var holder = row.getString(0);
+          return new LeaseStatus(
+              holder.equals(request.holder()), row.getLong(1), leaseMillis, holder);
+        });
+  }
+
+  public Future<EmptyResponse> release(ReleaseLease request) {
+    return db.query(RELEASE, request.name(), request.holder()).map(new EmptyResponse());
+  }
+
+  /// Frees the leases of a node's previous process, so that a restart need not wait for them.
+  public Future<?> releaseAllOf(String node) {
+    return db.query(
+        "UPDATE lease SET lease_until = '-infinity', holder = '' WHERE starts_with(holder, $1)",
+        node + "/");
+  }
+
+  /// Checks the epoch and blocks a takeover until the transaction ends. Must be the first statement
+  /// of a transaction that depends on the lease.
+  public static Future<Void> requireEpoch(SqlConnection tx, String name, long epoch) {
+    return Database.run(tx, CHECK, name, epoch)
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.failedFuture(
+                    CatalogErrors.conflict(
+                        FailureReason.LEASE,
+                        "The " + name + " lease has expired or was taken over by another node"))
+                : Future.succeededFuture());
+  }
+}

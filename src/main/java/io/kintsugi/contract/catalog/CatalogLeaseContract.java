@@ -1,0 +1,37 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for named, exclusive leases. They are idempotent and work while the catalog is
+/// fenced. Services use them through `SingletonRunner`.
+public final class CatalogLeaseContract {
+  /// The lease of garbage collection, whose epoch the catalog checks before data is removed.
+  public static final String GC_LEASE = "gc";
+
+  public static final RpcMethod<AcquireLease, LeaseStatus> ACQUIRE_LEASE =
+      new RpcMethod<>("catalog.call.acquire-lease.v1", AcquireLease.class, LeaseStatus.class, 5_000)
+          .local();
+  public static final RpcMethod<ReleaseLease, EmptyResponse> RELEASE_LEASE =
+      new RpcMethod<>(
+              "catalog.call.release-lease.v1", ReleaseLease.class, EmptyResponse.class, 2_000)
+          .local();
+
+  /// Renews the holder's lease, or takes it if it is free or has expired.
+  ///
+  /// @param holder the node name, a slash and text that is unique to the process
+  public record AcquireLease(String name, String holder) {}
+
+  /// The result of [AcquireLease].
+  ///
+  /// @param epoch the fencing token, which increases whenever the lease changes hands
+  /// @param holder the current holder, or null if there is none
+  public record LeaseStatus(
+      boolean acquired, long epoch, long leaseMillis, @Nullable String holder) {}
+
+  /// Frees the lease if `holder` has it.
+  public record ReleaseLease(String name, String holder) {}
+
+  private CatalogLeaseContract() {}
+}
