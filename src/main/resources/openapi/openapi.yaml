@@ -2,7 +2,9 @@
 # point to a component of any file. docs/design/api.md explains how to add an operation.
 #
 # Extensions:
-#   x-permission  on an operation: the permission that it requires, or "public".
+#   x-permission  on an operation: the permission that it requires, or "public". "data:read" and
+#                 "data:write" require a grant for the tree {name} or for the block store.
+#   x-rate-limit  on an operation: "admin" (the default), "control" or "worker".
 #   x-data        on a response: the schema of "data" in the {success, data, timestamp} envelope.
 # Every operation gets the Error response as its default.
 
@@ -30,9 +32,15 @@ x-includes:
   - trees.yaml
   - blocks.yaml
   - catalog.yaml
+  - access.yaml
   - node.yaml
 
+security:
+  - bearerToken: []
+
 components:
+  securitySchemes:
+    bearerToken: {type: http, scheme: bearer}
   responses:
     Error:
       description: The request failed

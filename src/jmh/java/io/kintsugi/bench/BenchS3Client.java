@@ -37,6 +37,10 @@ final class BenchS3Client {
     this.secretKey = secretKey;
   }
 
+  BenchS3Client withKey(String otherAccessKey, String otherSecretKey) {
+    return new BenchS3Client(base, otherAccessKey, otherSecretKey);
+  }
+
   void put(String path, byte[] body) throws Exception {
     put(path, HttpRequest.BodyPublishers.ofByteArray(body));
   }

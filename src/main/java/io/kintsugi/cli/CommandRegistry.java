@@ -1,5 +1,6 @@
 package io.kintsugi.cli;
 
+import io.kintsugi.cli.command.AuditCommand;
 import io.kintsugi.cli.command.BucketsCommand;
 import io.kintsugi.cli.command.CacheCommand;
 import io.kintsugi.cli.command.CatalogCommand;
@@ -8,6 +9,7 @@ import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.GcCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
+import io.kintsugi.cli.command.KeysCommand;
 import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
 import io.kintsugi.cli.command.OriginsCommand;
@@ -18,7 +20,9 @@ import io.kintsugi.cli.command.RebuildCatalogCommand;
 import io.kintsugi.cli.command.ScanCommand;
 import io.kintsugi.cli.command.StatusCommand;
 import io.kintsugi.cli.command.SystemCommand;
+import io.kintsugi.cli.command.TokensCommand;
 import io.kintsugi.cli.command.TreesCommand;
+import io.kintsugi.cli.command.UsersCommand;
 import io.kintsugi.cli.demo.DemoCommand;
 import io.kintsugi.cli.mount.MountCommand;
 import io.kintsugi.cli.mount.UnmountCommand;
@@ -49,6 +53,10 @@ final class CommandRegistry {
           PolicyCommand.class,
           GcCommand.class,
           CacheCommand.class,
+          UsersCommand.class,
+          KeysCommand.class,
+          TokensCommand.class,
+          AuditCommand.class,
           SystemCommand.class,
           LoggingCommand.class,
           CatalogCommand.class,

@@ -12,7 +12,6 @@ import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ErrorResponse;
 import io.kintsugi.web.HttpRequestMetrics;
-import io.kintsugi.web.LocalAccessPolicy;
 import io.kintsugi.web.PathSuggester;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.RestErrorCode;
@@ -36,8 +35,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The stages shared by all REST requests: request id, access check, validation, dispatch, response
-/// encoding and metrics. Converts every failure to an error response with a stable code.
+/// The stages shared by all REST requests: request id, access check, validation, auditing,
+/// dispatch, response encoding and metrics. Converts every failure to an error response with a
+/// stable code.
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
@@ -56,10 +56,13 @@ final class RestRequestPipeline {
 
   private final RuntimeEnvironment env;
   private final HttpRequestMetrics metrics;
+  private final RestAccessControl accessControl;
 
-  RestRequestPipeline(RuntimeEnvironment env, HttpRequestMetrics metrics) {
+  RestRequestPipeline(
+      RuntimeEnvironment env, HttpRequestMetrics metrics, RestAccessControl accessControl) {
     this.env = env;
     this.metrics = metrics;
+    this.accessControl = accessControl;
   }
 
   void onRequestStart(RoutingContext context) {
@@ -97,20 +100,31 @@ final class RestRequestPipeline {
         nanos / 1_000);
   }
 
+  /// Passes the request to the next stage if its caller may perform the operation.
   void checkAccess(RoutingContext context, ApiOperation operation) {
+    var checked = accessControl.check(context, operation);
+    if (!checked.isComplete()) {
+      holdBody(context);
+    }
+    checked
+        .onSuccess(_ -> {
+          if (!context.response().closed()) {
+            context.next();
+          }
+        })
+        .onFailure(cause -> fail(context, mapAndLogFailure(context, Map.of(), cause)));
+  }
+
+  /// Pauses the body until a later stage reads it or the response ends.
+  private static void holdBody(RoutingContext context) {
     var request = context.request();
-    try {
-      if (!operation.isPublic()) {
-        if (!LocalAccessPolicy.isLocal(request)) {
-          throw KintsugiException.of(
-              FailureCode.AUTH_ERROR, "Only local clients may call this endpoint without a token");
+    if (!request.isEnded()) {
+      request.pause();
+      context.addEndHandler(_ -> {
+        if (!request.isEnded()) {
+          request.resume();
         }
-        LocalAccessPolicy.requireLocalHostAndOrigin(
-            request.authority(), request.getHeader(HttpHeaders.ORIGIN));
-      }
-      context.next();
-    } catch (KintsugiException failure) {
-      fail(context, ErrorResponse.of(failure));
+      });
     }
   }
 
@@ -148,7 +162,11 @@ final class RestRequestPipeline {
       failDispatch(context, route, ErrorResponse.of(failure));
       return;
     }
-    invokeHandler(route, request)
+    if (route.bodyType() == RestRoute.BodyType.STREAM && accessControl.isAudited(operation)) {
+      holdBody(context);
+    }
+    accessControl
+        .runAudited(context, operation, () -> invokeHandler(route, request))
         .onSuccess(reply -> send(context, reply))
         .onFailure(cause ->
             failDispatch(context, route, mapAndLogFailure(context, request.logContext(), cause)));

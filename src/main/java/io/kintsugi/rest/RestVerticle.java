@@ -4,6 +4,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.resource.AccessResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
 import io.kintsugi.rest.resource.CatalogResource;
@@ -25,6 +26,8 @@ import io.kintsugi.rest.support.BlockMemoryLimiter;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpRequestMetrics;
+import io.kintsugi.web.auth.AuditRecorder;
+import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
@@ -86,13 +89,17 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new GcResource(env).routes());
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
+    routes.addAll(new AccessResource(env).routes());
     routes.addAll(pages.routes());
     return routes;
   }
 
   private Future<Integer> listen(
       RuntimeEnvironment env, List<String> hosts, ApiContract contract, List<RestRoute> routes) {
-    var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"));
+    var authenticator = new TokenAuthenticator(vertx, env, config());
+    var accessControl =
+        new RestAccessControl(authenticator, new AuditRecorder(env, "rest"), contract.operations());
+    var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"), accessControl);
     var router = router(env, pipeline, contract, routes);
     var options =
         new HttpServerOptions()

@@ -21,6 +21,7 @@ public abstract class RestFixture {
       new JsonObject()
           .put("hosts", new JsonArray().add("127.0.0.1").add("::1"))
           .put("port", 0)
+          .put("mode", "dev")
           .put("version", "0.1.0");
 
   /// Minimal valid request bodies, by operation.

@@ -146,6 +146,10 @@ class RestVerticleTest extends RestFixture {
         // These need stored content; see BlockResourceTest and FederatedWriteIT.
         continue;
       }
+      if (template.matches("/api/v1/(users|tokens|keys|audit).*")) {
+        // AccessControlIT checks these against the real verticle.
+        continue;
+      }
       var path =
           template
                   .replace("{id}", "disk-1")

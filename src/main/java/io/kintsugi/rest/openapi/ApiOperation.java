@@ -79,6 +79,11 @@ public final class ApiOperation {
     return permission;
   }
 
+  /// Returns the value of `x-rate-limit`, by default `admin`.
+  public String rateLimit() {
+    return operation.getOpenAPIModel().getString("x-rate-limit", "admin");
+  }
+
   public boolean isPublic() {
     return permission.equals(PUBLIC);
   }

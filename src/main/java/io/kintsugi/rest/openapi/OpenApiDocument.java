@@ -74,6 +74,9 @@ public final class OpenApiDocument {
       if (!parameters.isEmpty()) {
         operation.put("parameters", parameters);
       }
+      if ("public".equals(operation.getValue("x-permission"))) {
+        operation.put("security", new JsonArray());
+      }
       var responses = operation.getJsonObject("responses");
       responses.forEach(response -> expandEnvelope((JsonObject) response.getValue()));
       responses

@@ -14,6 +14,7 @@ import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.TreeMaintenanceContract;
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.model.RunState;
@@ -30,6 +31,7 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ResponseEnvelope;
+import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -130,7 +132,8 @@ public final class HealthResource {
               new JsonObject()
                   .put("status", overall.label())
                   .put("timestamp", ResponseEnvelope.time(env.clock().instant()));
-          if (httpRequest.isLocal()) {
+          var caller = httpRequest.principal();
+          if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
             body.put("version", version).put("components", components(snapshot));
           }
           int code =

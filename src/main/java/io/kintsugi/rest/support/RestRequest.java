@@ -1,10 +1,10 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.web.JsonBodyParser;
 import io.kintsugi.web.JsonFieldReader;
-import io.kintsugi.web.LocalAccessPolicy;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /// An HTTP request whose path, query and body conform to its operation in the OpenAPI document.
 public final class RestRequest {
+  /// The key under which the routing context holds the authenticated caller.
+  public static final String PRINCIPAL_KEY = "principal";
+
   private final RoutingContext context;
   private final JsonObject path;
   private final JsonObject query;
@@ -66,8 +69,9 @@ public final class RestRequest {
     return context.request().getHeader(name);
   }
 
-  public boolean isLocal() {
-    return LocalAccessPolicy.isLocal(context.request());
+  /// Returns the caller, which is null only for an anonymous call of a public operation.
+  public @Nullable Principal principal() {
+    return context.get(PRINCIPAL_KEY);
   }
 
   /// Reads the query parameters, with the defaults of the OpenAPI document applied.

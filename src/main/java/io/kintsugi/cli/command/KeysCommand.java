@@ -1,0 +1,89 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.QueryString;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.command.CredentialCommandSupport.NewCredentialOptions;
+import io.kintsugi.cli.output.TextTable;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi keys`: lists, creates and revokes S3 keys.
+@Command(name = "keys", mixinStandardHelpOptions = true, description = "Manages S3 keys.")
+public final class KeysCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/keys";
+
+  @Override
+  public Integer call() {
+    return list(null);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists S3 keys (the default).")
+  int list(
+      @Option(names = "--user", paramLabel = "NAME", description = "Only this user's keys.")
+          @Nullable String user) {
+    var data = api().get(PATH + new QueryString().add("user", user));
+    return printTable(data, table(data.path("keys")));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Creates an S3 key and prints it once, as environment variables.")
+  int add(@Mixin NewCredentialOptions options) {
+    var data = api().post(PATH, options.toJson());
+    return root()
+        .print(
+            data,
+            () -> {
+              table(List.of(data)).print(err(), "");
+              if (data.path("grants").isEmpty()) {
+                err().println("The key has no grants yet; add them with 'keys set'.");
+              }
+              err().println("Store the secret key now; it cannot be shown again.");
+              out().println("AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+              out().println("AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+            });
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Replaces the grants of an S3 key.")
+  int set(
+      @Parameters(paramLabel = "ACCESS_KEY") String id,
+      @Option(
+              names = "--grant",
+              paramLabel = "BUCKET=LEVEL",
+              required = true,
+              description = "read, write or owner access; repeatable.")
+          Map<String, String> grants) {
+    var data = api().put(path(id) + "/grants", CredentialCommandSupport.grantsBody(grants), null);
+    return printTable(data, table(List.of(data)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Revokes an S3 key.")
+  int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
+    return printMessage(api().delete(path(id)), "removed key " + id);
+  }
+
+  private static String path(String id) {
+    return PATH + "/" + AdminApiClient.escape(id);
+  }
+
+  private static TextTable table(Iterable<JsonNode> keys) {
+    var table = new TextTable("ACCESS KEY", "USER", "GRANTS", "EXPIRES", "DESCRIPTION");
+    for (var key : keys) {
+      table.row(
+          key.path("access_key").asText(),
+          key.path("user").asText(),
+          CredentialCommandSupport.formatGrants(key),
+          CredentialCommandSupport.formatExpiry(key),
+          key.path("description").asText());
+    }
+    return table;
+  }
+}

@@ -1,0 +1,56 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.command.CredentialCommandSupport.PermissionOption;
+import io.kintsugi.cli.output.TextTable;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi users`: lists, creates and removes the owners of tokens and S3 keys.
+@Command(name = "users", mixinStandardHelpOptions = true, description = "Manages users.")
+public final class UsersCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/users";
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists users (the default).")
+  int list() {
+    var data = api().get(PATH);
+    return printUsers(data, data.path("users"));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Creates a user, whose tokens can have at most the given permissions.")
+  int add(@Parameters(paramLabel = "NAME") String name, @Mixin PermissionOption permissions) {
+    var data = api().post(PATH, permissions.addTo(AdminApiClient.object().put("name", name)));
+    return printUsers(data, List.of(data));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a user and revokes the user's tokens and S3 keys.")
+  int remove(@Parameters(paramLabel = "NAME") String name) {
+    return printMessage(
+        api().delete(PATH + "/" + AdminApiClient.escape(name)), "removed user " + name);
+  }
+
+  private int printUsers(JsonNode data, Iterable<JsonNode> users) {
+    var table = new TextTable("USER", "PERMISSIONS", "CREATED");
+    for (var user : users) {
+      table.row(
+          user.path("name").asText(),
+          CredentialCommandSupport.formatPermissions(user),
+          user.path("created_at").asText());
+    }
+    return printTable(data, table);
+  }
+}

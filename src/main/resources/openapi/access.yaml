@@ -1,0 +1,284 @@
+tags:
+  - {name: access, description: "Users, bearer tokens, S3 keys and the audit log"}
+
+paths:
+  /api/v1/users:
+    get:
+      operationId: listUsers
+      summary: List users
+      tags: [access]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Users"}}
+    post:
+      operationId: createUser
+      summary: Create a user
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewUser"}}
+      responses:
+        "201": {description: Created, x-data: {$ref: "#/components/schemas/User"}}
+
+  /api/v1/users/{name}:
+    parameters:
+      - {name: name, in: path, required: true, description: User name, schema: {type: string}}
+    delete:
+      operationId: removeUser
+      summary: Remove a user and revoke the user's tokens and S3 keys
+      tags: [access]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/User"}}
+
+  /api/v1/tokens:
+    get:
+      operationId: listTokens
+      summary: List bearer tokens, without their secrets
+      tags: [access]
+      x-permission: admin
+      parameters:
+        - {name: user, in: query, description: Only this user's tokens, schema: {type: string}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Tokens"}}
+    post:
+      operationId: createToken
+      summary: Create a bearer token; only this response contains it
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewToken"}}
+      responses:
+        "201": {description: Created, x-data: {$ref: "#/components/schemas/Token"}}
+
+  /api/v1/tokens/{id}:
+    parameters:
+      - {name: id, in: path, required: true, description: Token id, schema: {type: string}}
+    delete:
+      operationId: removeToken
+      summary: Revoke a token; all nodes reject it within two seconds
+      tags: [access]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Token"}}
+
+  /api/v1/tokens/{id}/grants:
+    parameters:
+      - {name: id, in: path, required: true, description: Token id, schema: {type: string}}
+    put:
+      operationId: setTokenGrants
+      summary: Replace the grants of a token
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/GrantsChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Token"}}
+
+  /api/v1/keys:
+    get:
+      operationId: listS3Keys
+      summary: List S3 keys, without their secrets
+      tags: [access]
+      x-permission: admin
+      parameters:
+        - {name: user, in: query, description: Only this user's keys, schema: {type: string}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Keys"}}
+    post:
+      operationId: createS3Key
+      summary: Create an S3 key; only this response contains its secret
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewS3Key"}}
+      responses:
+        "201": {description: Created, x-data: {$ref: "#/components/schemas/S3Key"}}
+
+  /api/v1/keys/{id}:
+    parameters:
+      - {name: id, in: path, required: true, description: Access key, schema: {type: string}}
+    delete:
+      operationId: removeS3Key
+      summary: Revoke an S3 key and its presigned URLs; all nodes reject them within two seconds
+      tags: [access]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Key"}}
+
+  /api/v1/keys/{id}/grants:
+    parameters:
+      - {name: id, in: path, required: true, description: Access key, schema: {type: string}}
+    put:
+      operationId: setS3KeyGrants
+      summary: Replace the grants of an S3 key
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/GrantsChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Key"}}
+
+  /api/v1/audit:
+    get:
+      operationId: listAuditEntries
+      summary: List administrative changes, newest first
+      tags: [access]
+      x-permission: admin
+      parameters:
+        - {name: user, in: query, description: Only this user's calls, schema: {type: string}}
+        - name: period
+          in: query
+          description: How far to look back, such as 24h
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: Page size
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
+        - name: after
+          in: query
+          description: The next_after of the previous page
+          schema: {type: integer, minimum: 0}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/AuditEntries"}}
+
+components:
+  schemas:
+    Permissions:
+      type: array
+      items: {type: string, enum: ["monitoring:read", "monitoring:write", "metrics:write", admin]}
+
+    Grants:
+      type: object
+      description: >-
+        Access levels by bucket or tree name. The name * covers all buckets, and .blocks is the
+        block store. Each level includes the ones before it.
+      additionalProperties: {type: string, enum: [read, write, owner]}
+
+    GrantsChange:
+      type: object
+      properties:
+        grants: {$ref: "#/components/schemas/Grants"}
+      required: [grants]
+      additionalProperties: false
+
+    NewUser:
+      type: object
+      properties:
+        name: {type: string, description: "Lower-case letters, digits and . _ @ -"}
+        permissions: {$ref: "#/components/schemas/Permissions"}
+      required: [name]
+      additionalProperties: false
+
+    User:
+      type: object
+      properties:
+        name: {type: string}
+        permissions: {$ref: "#/components/schemas/Permissions"}
+        created_at: {type: string, format: date-time}
+      required: [name, permissions, created_at]
+      additionalProperties: false
+
+    Users:
+      type: object
+      properties:
+        users: {type: array, items: {$ref: "#/components/schemas/User"}}
+      required: [users]
+      additionalProperties: false
+
+    NewToken:
+      type: object
+      description: A token with neither permissions nor grants gets all permissions of its user.
+      properties:
+        user: {type: string, description: The default is admin}
+        description: {type: string}
+        permissions: {$ref: "#/components/schemas/Permissions"}
+        grants: {$ref: "#/components/schemas/Grants"}
+        expires_in: {type: string, description: "A duration or never; the default is 90d"}
+      additionalProperties: false
+
+    Token:
+      type: object
+      properties:
+        id: {type: string}
+        token: {type: string, description: Present only when the token is created}
+        user: {type: string}
+        description: {type: string}
+        permissions: {$ref: "#/components/schemas/Permissions"}
+        grants: {$ref: "#/components/schemas/Grants"}
+        created_at: {type: string, format: date-time}
+        expires_at: {type: [string, "null"], format: date-time}
+        expired: {type: boolean}
+      required: [id, user, description, permissions, grants, created_at, expires_at, expired]
+      additionalProperties: false
+
+    Tokens:
+      type: object
+      properties:
+        tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}
+      required: [tokens]
+      additionalProperties: false
+
+    NewS3Key:
+      type: object
+      description: A key has only the access that its grants give, whoever its user is.
+      properties:
+        user: {type: string, description: The default is admin}
+        description: {type: string}
+        grants: {$ref: "#/components/schemas/Grants"}
+        expires_in: {type: string, description: "A duration or never, which is the default"}
+      additionalProperties: false
+
+    S3Key:
+      type: object
+      properties:
+        access_key: {type: string}
+        secret_key: {type: string, description: Present only when the key is created}
+        user: {type: string}
+        description: {type: string}
+        grants: {$ref: "#/components/schemas/Grants"}
+        created_at: {type: string, format: date-time}
+        expires_at: {type: [string, "null"], format: date-time}
+        expired: {type: boolean}
+      required: [access_key, user, description, grants, created_at, expires_at, expired]
+      additionalProperties: false
+
+    S3Keys:
+      type: object
+      properties:
+        keys: {type: array, items: {$ref: "#/components/schemas/S3Key"}}
+      required: [keys]
+      additionalProperties: false
+
+    AuditEntry:
+      type: object
+      properties:
+        time: {type: string, format: date-time}
+        node: {type: string}
+        user: {type: string}
+        credential: {type: string, description: "A token id, configured or loopback"}
+        protocol: {type: string}
+        client: {type: string, description: The address of the caller or its proxy}
+        action: {type: string, description: The operation id or gRPC method}
+        target: {type: string}
+        outcome:
+          type: [string, "null"]
+          description: OK or an error code; null if the call has not ended or its node stopped
+      required: [time, node, user, credential, protocol, client, action, target, outcome]
+      additionalProperties: false
+
+    AuditEntries:
+      type: object
+      properties:
+        entries: {type: array, items: {$ref: "#/components/schemas/AuditEntry"}}
+        next_after: {type: [integer, "null"]}
+      required: [entries, next_after]
+      additionalProperties: false
