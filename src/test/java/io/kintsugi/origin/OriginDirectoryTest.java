@@ -20,6 +20,7 @@ import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.testing.TopologyFixture;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -57,6 +58,11 @@ class OriginDirectoryTest {
     fixture.publish(OriginContract.DIRECTORY_CHANGED, new DirectoryChanged("b", true));
   }
 
+  private void setPeerReachable(boolean reachable) {
+    fixture.publish(PeerEvent.PEER_CHANGED, new PeerEvent("b", reachable));
+    await().ignoreExceptions().until(() -> fixture.state("b-disk").online() == reachable);
+  }
+
   private List<String> ids() throws Exception {
     return fixture.request(OriginContract.LIST_ORIGINS, new ListOrigins()).origins().stream()
         .map(OriginState::id)
@@ -71,6 +77,8 @@ class OriginDirectoryTest {
     putPeer(definition("b-other", OriginKind.LOCAL), 0, 60_000);
 
     fixture.origin("disk").with("zone", "west").start();
+    assertThat(fixture.state("b-disk").online()).as("before the node answers on the bus").isFalse();
+    setPeerReachable(true);
 
     assertThat(ids()).containsExactlyInAnyOrder("a-disk", "b-disk", "b-other");
     assertThat(fixture.state("b-disk"))
@@ -81,19 +89,18 @@ class OriginDirectoryTest {
         .containsExactly(true, "a", "west", "a-disk");
     assertThat(fixture.root("b-disk")).doesNotExist();
     assertThat(fixture.root("b-other")).doesNotExist();
+    setPeerReachable(false);
   }
 
   @Test
   void peerDiskBecomesUnhealthyWhenItsReportCannotBeRenewed() throws Exception {
     fixture.start();
-    putPeer(definition("b-disk", OriginKind.LOCAL), 0, 1_500);
-    await().until(() -> ids().contains("b-disk"));
+    putPeer(definition("b-disk", OriginKind.LOCAL), 0, 3_000);
+    setPeerReachable(true);
 
     fixture.originDirectory.unavailable = true;
 
-    await()
-        .until(() ->
-            fixture.changes.stream().anyMatch(state -> state.health() == HealthStatus.UNHEALTHY));
+    await().until(() -> fixture.state("b-disk").health() == HealthStatus.UNHEALTHY);
     assertThat(fixture.state("b-disk").writable()).isFalse();
     assertThat(fixture.state("b-disk").reason()).isEqualTo("node b is not responding");
   }

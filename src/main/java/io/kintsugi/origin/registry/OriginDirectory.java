@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.origin.config.DriverFactory;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,10 +34,10 @@ import org.slf4j.LoggerFactory;
 /// Keeps the [OriginRegistry] in step with the origin directory in the catalog.
 ///
 /// Every origin has one owner, the only node that opens it. With each heartbeat a node claims the
-/// origins that it can host, reports their states and reads the reports of the other nodes. A
-/// report expires after [#REPORT_TTL] by the database's clock, and its origin then counts as
-/// unhealthy. A local disk stays with its owner. A shared origin goes to the next node that claims
-/// it.
+/// origins that it can host, reports their states and reads the reports of the other nodes. Another
+/// node's origin is unhealthy once its report has expired by the database's clock, and while that
+/// node does not answer on the bus. A local disk stays with its owner. A shared origin whose report
+/// has expired goes to the next node that claims it.
 public final class OriginDirectory {
   private static final Logger LOG = LoggerFactory.getLogger(OriginDirectory.class);
 
@@ -63,6 +65,8 @@ public final class OriginDirectory {
   /// The unexpired reports of other nodes, by origin id.
   private final Map<String, PeerReport> peerReports = new HashMap<>();
 
+  private final Set<String> reachablePeers = new HashSet<>();
+
   /// Origins whose host must start or stop here once no other change to them is in progress.
   private final Set<String> misplacedIds = new HashSet<>();
 
@@ -88,13 +92,15 @@ public final class OriginDirectory {
     this.registry = registry;
     this.onStateChanged = onStateChanged;
     files = new NodeIdentityFiles(vertx, config.getString("dataFolder"));
-    clustered = config.getBoolean("clustered", vertx.isClustered());
+    clustered = config.getBoolean("clustered", env.bus().isClustered());
     zone = config.getString("zone");
   }
 
   /// Claims and deploys this node's origins. Fails with CONFLICT, before it changes the directory,
   /// if the configuration contradicts it.
   public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+    env.bus().subscribe(PeerEvent.PEER_CHANGED, this::onPeerChanged);
+    reachablePeers.addAll(env.bus().reachablePeers());
     var directory =
         env.bus().request(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, new ListOriginOwners());
     var recordedName = files.readNodeName();
@@ -345,7 +351,8 @@ public final class OriginDirectory {
       adoptedIds.remove(id);
     } else {
       boolean current = clustered && owner.validMillis() > 0;
-      entry.assignToPeer(owner.node(), owner.report(), current);
+      entry.assignToPeer(
+          owner.node(), owner.report(), current && reachablePeers.contains(owner.node()));
       if (current) {
         peerReports.put(
             id,
@@ -379,21 +386,33 @@ public final class OriginDirectory {
     }
   }
 
+  private void onPeerChanged(PeerEvent event) {
+    if (event.reachable()) {
+      reachablePeers.add(event.node());
+      if (started) {
+        heartbeatQuietly();
+      }
+    } else {
+      reachablePeers.remove(event.node());
+      discardReports(report -> report.owner().node().equals(event.node()));
+    }
+  }
+
   /// Runs independently of the heartbeat, which may be failing.
   private void expireReports() {
     long now = env.nanos();
-    var expired =
-        peerReports.values().stream()
-            .filter(report -> now - report.expiresAtNanos() >= 0)
-            .map(PeerReport::owner)
-            .toList();
+    discardReports(report -> now - report.expiresAtNanos() >= 0);
+  }
+
+  private void discardReports(Predicate<PeerReport> invalid) {
+    var expired = peerReports.values().stream().filter(invalid).map(PeerReport::owner).toList();
     for (var owner : expired) {
       peerReports.remove(owner.originId());
       if (registry.contains(owner.originId())) {
         registry.require(owner.originId()).assignToPeer(owner.node(), owner.report(), false);
       }
     }
-    if (!expired.isEmpty()) {
+    if (started && !expired.isEmpty()) {
       onStateChanged.run();
     }
   }
