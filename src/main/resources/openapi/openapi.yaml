@@ -33,6 +33,7 @@ x-includes:
   - blocks.yaml
   - catalog.yaml
   - access.yaml
+  - backup.yaml
   - node.yaml
 
 security:

@@ -335,6 +335,9 @@ final class KintsugiNode {
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
       case "access" -> addAccessConfig(json);
+      case "backup" ->
+          json.put("postgresFile", postgresFile(config).toString())
+              .put("keyFile", keyFile(config).toString());
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())

@@ -40,6 +40,7 @@ class ArchitectureTest {
           "catalog",
           "origin",
           "cache",
+          "backup",
           "gc",
           "journal",
           "scan",
@@ -137,7 +138,7 @@ class ArchitectureTest {
         .that()
         .resideInAnyPackage(FEATURE_PACKAGES)
         .and()
-        .resideOutsideOfPackages(BASE + ".catalog..", BASE + ".access..")
+        .resideOutsideOfPackages(BASE + ".catalog..", BASE + ".access..", BASE + ".backup..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(

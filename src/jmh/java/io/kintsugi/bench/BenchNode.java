@@ -76,6 +76,10 @@ final class BenchNode implements AutoCloseable {
     return line.substring(line.indexOf(prefix) + prefix.length()).strip().split(" ", 2)[0];
   }
 
+  String httpUrl() {
+    return http;
+  }
+
   BenchS3Client s3() {
     return s3;
   }

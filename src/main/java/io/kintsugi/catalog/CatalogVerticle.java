@@ -294,6 +294,7 @@ public final class CatalogVerticle extends VerticleBase {
     var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);
     var definitions = new OriginDefinitionRepository(db);
     dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, definitions::list);
+    dispatcher.handle(CatalogRegistryContract.GET_ORIGIN_SECRETS, definitions::getSecrets);
     // Cannot wait for the journal, because this may define the first origin.
     journalAsync.handle(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
     dispatcher

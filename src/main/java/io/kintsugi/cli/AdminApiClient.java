@@ -97,6 +97,14 @@ public final class AdminApiClient {
     return data(send("POST", path, body, null));
   }
 
+  public JsonNode postBytes(String path, byte[] body) {
+    var request =
+        HttpRequest.newBuilder(request("POST", path, null, null), (_, _) -> true)
+            .POST(BodyPublishers.ofByteArray(body))
+            .header("Content-Type", "application/octet-stream");
+    return data(successfulBody("POST " + path, exchange(request.build())));
+  }
+
   public JsonNode patch(String path, JsonNode body) {
     return data(send("PATCH", path, body, null));
   }

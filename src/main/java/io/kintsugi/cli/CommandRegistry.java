@@ -1,6 +1,7 @@
 package io.kintsugi.cli;
 
 import io.kintsugi.cli.command.AuditCommand;
+import io.kintsugi.cli.command.BackupCommand;
 import io.kintsugi.cli.command.BucketsCommand;
 import io.kintsugi.cli.command.CacheCommand;
 import io.kintsugi.cli.command.CatalogCommand;
@@ -17,6 +18,7 @@ import io.kintsugi.cli.command.PolicyCommand;
 import io.kintsugi.cli.command.PoolCommand;
 import io.kintsugi.cli.command.ProfilesCommand;
 import io.kintsugi.cli.command.RebuildCatalogCommand;
+import io.kintsugi.cli.command.RestoreCommand;
 import io.kintsugi.cli.command.ScanCommand;
 import io.kintsugi.cli.command.StatusCommand;
 import io.kintsugi.cli.command.SystemCommand;
@@ -61,6 +63,8 @@ final class CommandRegistry {
           LoggingCommand.class,
           CatalogCommand.class,
           RebuildCatalogCommand.class,
+          BackupCommand.class,
+          RestoreCommand.class,
           ProfilesCommand.class,
           CompletionCommand.class,
           DemoCommand.class);

@@ -58,6 +58,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "gc",
           "policy",
           "access",
+          "backup",
           "member",
           "cache",
           "scan",

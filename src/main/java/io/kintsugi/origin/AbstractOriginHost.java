@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -67,6 +68,7 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
   private void registerCommonHandlers(O origin, HealthOverride healthOverride) {
     var bus = origin.env().bus();
     var id = liveConfig.id();
+    bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> healthOverride.reload());
     bus.handle(
         OriginRegistryContract.GET_IO_COUNTERS.at(id),
         _ -> Future.succeededFuture(ioStats.snapshot()));

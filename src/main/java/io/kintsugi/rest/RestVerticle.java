@@ -5,6 +5,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.resource.AccessResource;
+import io.kintsugi.rest.resource.BackupResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
 import io.kintsugi.rest.resource.CatalogResource;
@@ -90,6 +91,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(new AccessResource(env).routes());
+    routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());
     return routes;
   }

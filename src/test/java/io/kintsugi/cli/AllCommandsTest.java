@@ -2,16 +2,19 @@ package io.kintsugi.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +37,11 @@ class AllCommandsTest {
           "origins drain x --status",
           "trees verify x --status");
 
+  /// Operations that serve data, probes, browsers or scrapers instead of administrators.
+  private static final Pattern NOT_ADMINISTRATION =
+      Pattern.compile(
+          "/|/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content");
+
   private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";
 
   @TempDir private static Path directory;
@@ -42,6 +50,7 @@ class AllCommandsTest {
 
   @BeforeAll
   static void runEveryCommand() throws Exception {
+    Files.writeString(directory.resolve("file"), "content");
     var invocations = new ArrayList<>(VARIANTS);
     KintsugiCli.allCommands()
         .getSubcommands()
@@ -50,6 +59,7 @@ class AllCommandsTest {
             collect(name, command, invocations);
           }
         });
+    invocations.add("backup --force " + directory.resolve("file"));
     try (var node = RecordingServer.http(200, RESPONSE)) {
       var environment = Map.of("KINTSUGI_URL", node.url(), "XDG_CONFIG_HOME", directory.toString());
       for (var invocation : invocations) {
@@ -107,6 +117,34 @@ class AllCommandsTest {
             assertThat(result.json().path("code").asText())
                 .as("%s: %s", invocation, result)
                 .isNotEqualTo("FAILED"));
+  }
+
+  @Test
+  void everyAdministrationOperationHasCommand() throws Exception {
+    var operations = new ArrayList<String>();
+    try (var files = Files.list(Path.of("src/main/resources/openapi"))) {
+      for (var file : files.toList()) {
+        for (var path : new YAMLMapper().readTree(file.toFile()).path("paths").properties()) {
+          if (!NOT_ADMINISTRATION.matcher(path.getKey()).matches()) {
+            path.getValue().properties().stream()
+                .filter(method -> method.getValue().has("operationId"))
+                .forEach(method ->
+                    operations.add(method.getKey().toUpperCase(Locale.ROOT) + " " + path.getKey()));
+          }
+        }
+      }
+    }
+    assertThat(operations)
+        .hasSizeGreaterThan(60)
+        .filteredOn(operation -> !wasRequested(operation))
+        .as("operations that no command calls; add a command or an entry in VARIANTS")
+        .isEmpty();
+  }
+
+  private static boolean wasRequested(String operation) {
+    var pattern = operation.replaceAll("\\{\\w+}", "[^/]+");
+    return requests.stream()
+        .anyMatch(request -> (request.method() + " " + request.path()).matches(pattern));
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
@@ -44,6 +45,13 @@ final class OriginFakeRegistry {
   }
 
   void registerHandlers(MessageBus bus) {
+    bus.handle(
+        CatalogRegistryContract.GET_ORIGIN_SECRETS,
+        request -> {
+          var row = definitions.get(request.originId());
+          return Future.succeededFuture(
+              new OriginSecrets(row == null ? null : row.wrappedSecrets()));
+        });
     bus.handle(
         CatalogRegistryContract.LIST_DEFINITIONS,
         _ ->

@@ -150,6 +150,10 @@ class RestVerticleTest extends RestFixture {
         // AccessControlIT checks these against the real verticle.
         continue;
       }
+      if (template.matches("/admin/(backup|restore)")) {
+        // These need a database; see BackupIT.
+        continue;
+      }
       var path =
           template
                   .replace("{id}", "disk-1")

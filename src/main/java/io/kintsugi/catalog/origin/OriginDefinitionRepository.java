@@ -9,8 +9,10 @@ import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.GetOriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.catalog.ChangeKind;
@@ -29,7 +31,7 @@ import java.util.List;
 import java.util.Map;
 
 /// Stores the origins defined at run time. Credentials are in a separate table that is never
-/// journaled, so they must be entered again after a catalog rebuild.
+/// journaled, so a catalog rebuild needs them from a backup.
 public final class OriginDefinitionRepository {
   private static final String COLUMNS = "definition::text, version";
 
@@ -64,6 +66,12 @@ public final class OriginDefinitionRepository {
                     row ->
                         new DefinitionRow(
                             toDefinition(row), row.getString("wrapped"), row.getLong(1)))));
+  }
+
+  public Future<OriginSecrets> getSecrets(GetOriginSecrets request) {
+    return db.query("SELECT wrapped FROM origin_secret WHERE origin_id = $1", request.originId())
+        .map(rows ->
+            new OriginSecrets(rows.size() == 0 ? null : rows.iterator().next().getString(0)));
   }
 
   private static OriginDefinition toDefinition(Row row) {

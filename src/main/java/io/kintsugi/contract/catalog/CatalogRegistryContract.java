@@ -49,6 +49,12 @@ public final class CatalogRegistryContract {
   public static final RpcMethod<CountUsage, UsageList> COUNT_USAGE =
       new RpcMethod<>("catalog.call.count-usage.v1", CountUsage.class, UsageList.class, 780_000);
 
+  /// Returns an origin's credentials even if the catalog has no definition for it, as after a
+  /// backup was restored into an empty database.
+  public static final RpcMethod<GetOriginSecrets, OriginSecrets> GET_ORIGIN_SECRETS =
+      new RpcMethod<>(
+          "catalog.call.get-origin-secrets.v1", GetOriginSecrets.class, OriginSecrets.class);
+
   public static final RpcMethod<GetHealthOverride, HealthOverrideRow> GET_HEALTH_OVERRIDE =
       new RpcMethod<>(
           "catalog.call.get-health-override.v1", GetHealthOverride.class, HealthOverrideRow.class);
@@ -227,6 +233,11 @@ public final class CatalogRegistryContract {
   }
 
   public record OriginUsage(String originId, SpaceUsage usage) {}
+
+  public record GetOriginSecrets(String originId) {}
+
+  /// An origin's encrypted credentials, or null if it has none.
+  public record OriginSecrets(@Nullable String wrappedSecrets) {}
 
   public record GetHealthOverride(String originId) {}
 

@@ -59,6 +59,12 @@ public final class HealthOverride {
         });
   }
 
+  /// Loads the stored override again, after a backup was restored.
+  public void reload() {
+    initialized = false;
+    restore();
+  }
+
   /// Ignores an override that expired while the origin was not running.
   private void apply(HealthOverrideRow stored) {
     var until = stored.until();

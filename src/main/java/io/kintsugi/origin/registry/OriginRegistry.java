@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.GetOriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
@@ -285,6 +286,32 @@ public final class OriginRegistry {
   /// Registers an origin that a rebuild has discovered, unless its definition is already known.
   Future<Void> attach(DefinitionRow row) {
     var id = row.definition().id();
+    return attachDefinition(row)
+        .compose(_ ->
+            env.bus().request(CatalogRegistryContract.GET_ORIGIN_SECRETS, new GetOriginSecrets(id)))
+        .compose(secrets -> applyRestoredCredentials(id, secrets.wrappedSecrets()));
+  }
+
+  /// Reopens an origin that lacked its credentials until a backup was restored. A restore does not
+  /// change the version of the definition.
+  private Future<Void> applyRestoredCredentials(String id, @Nullable String wrappedSecrets) {
+    var entry = entries.get(id);
+    if (entry == null || lockedIds.contains(id) || !entry.credentials().values().isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var credentials = cipher.decrypt(id, wrappedSecrets);
+    if (credentials.values().isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return entry
+        .update(entry.definition(), credentials, entry.version())
+        .compose(_ -> redeploy(entry))
+        .otherwiseEmpty()
+        .onComplete(_ -> onStateChanged.run());
+  }
+
+  private Future<Void> attachDefinition(DefinitionRow row) {
+    var id = row.definition().id();
     var existing = entries.get(id);
     if (existing != null && existing.version() >= row.version()) {
       return Future.succeededFuture();
@@ -315,6 +342,8 @@ public final class OriginRegistry {
                           existing.definition(), row.definition());
               updates.add(applyStored(row));
               reopenById.put(id, reopen);
+            } else {
+              updates.add(applyRestoredCredentials(id, row.wrappedSecrets()));
             }
           }
           var drainingIds =

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.BackupContract;
 import io.kintsugi.web.JsonBodyParser;
 import io.vertx.core.Future;
 import java.util.function.Function;
@@ -16,6 +17,8 @@ public record RestRoute(
     JSON(JsonBodyParser.MAX_BODY_BYTES),
     /// Binary content, buffered before the handler runs.
     BYTES(4L << 20),
+    /// A backup file, buffered before the handler runs.
+    BACKUP(BackupContract.MAX_BACKUP_BYTES),
     /// Binary content of any size, streamed to the handler.
     STREAM(Long.MAX_VALUE);
 

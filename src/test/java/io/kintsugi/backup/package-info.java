@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.backup;
+
+import org.jspecify.annotations.NullMarked;
