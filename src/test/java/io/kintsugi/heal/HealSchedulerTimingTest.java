@@ -207,11 +207,14 @@ class HealSchedulerTimingTest {
       storeDamaged(i, HealMode.BACKGROUND);
     }
     wake();
+    for (int step = 0; step < MAX_STEPS && advance(Duration.ZERO) == 0; step++) {
+      services.catalog.healResults.poll(5, MILLISECONDS);
+    }
     assertNotHealed();
-    assertThat(advance(Duration.ZERO)).as("running heals").isBetween(0, 2);
-    advance(Duration.ofSeconds(2));
+    assertThat(advance(Duration.ZERO)).as("running heals").isEqualTo(2);
     for (int i = 1; i <= 6; i++) {
-      assertHealedWhileClockIsStopped();
+      var result = advanceUntilResult(Duration.ofMillis(10), 1_000);
+      assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
     }
   }
 
