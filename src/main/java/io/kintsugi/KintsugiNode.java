@@ -66,6 +66,7 @@ final class KintsugiNode {
   private final @Nullable EmbeddedPgServer postgres;
   private final Vertx vertx;
   private boolean journalEnabled;
+  private boolean stopping;
   private final Deque<Deployment> deployments = new ArrayDeque<>();
   private final List<JsonObject> verticleStates = new ArrayList<>();
 
@@ -316,6 +317,7 @@ final class KintsugiNode {
             "state",
             new JsonObject()
                 .put("ready", ready)
+                .put("stopping", stopping)
                 .put("verticles", new JsonArray(verticleStates))
                 .encode());
   }
@@ -449,6 +451,7 @@ final class KintsugiNode {
   /// listeners and waits for the requests in progress.
   void drain() throws InterruptedException {
     var shutdown = config.shutdown();
+    stopping = true;
     publishStates(false);
     LOG.info(
         "Draining requests delayMillis={} timeoutMillis={}",

@@ -18,13 +18,15 @@ public final class MemberContract {
 
   /// Identity and deployment state of the local node.
   ///
-  /// @param ready true once every required verticle is deployed
+  /// @param ready true once every required verticle is deployed, until the node is stopping
+  /// @param stopping true while the node drains requests before it exits
   /// @param ports listening port by gateway (`rest`, `s3`)
   public record NodeInfo(
       String node,
       String version,
       Instant startedAt,
       boolean ready,
+      boolean stopping,
       List<VerticleState> verticles,
       Map<String, Integer> ports) {
     public NodeInfo {

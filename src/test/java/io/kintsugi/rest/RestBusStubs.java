@@ -240,7 +240,7 @@ public final class RestBusStubs {
     var ports = Map.of("rest", 9000, "s3", 9001);
     stub(
         MemberContract.GET_NODE,
-        _ -> new NodeInfo("node-1", "0.1.0", AT, true, List.of(rest), ports));
+        _ -> new NodeInfo("node-1", "0.1.0", AT, true, false, List.of(rest), ports));
     stub(
         CacheContract.GET_CACHE,
         _ -> new CacheContract.CacheView("remote", 10, 9, 8, 7, 6, 5, 4, 3));

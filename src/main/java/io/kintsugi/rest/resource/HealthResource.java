@@ -172,6 +172,10 @@ public final class HealthResource {
     return Future.all(node, cluster, journal)
         .map(_ -> {
           var member = node.result().value();
+          if (member != null && member.stopping()) {
+            return new RestResponse.RawJson(
+                RestResponse.UNAVAILABLE, new JsonObject().put("status", "stopping"));
+          }
           boolean ready =
               member != null
                   && member.ready()
