@@ -1,6 +1,7 @@
 package io.kintsugi;
 
 import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
@@ -17,7 +18,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,19 +33,20 @@ final class ConfigReloader {
   /// The components of [NodeConfig] that a reload applies.
   private static final Set<String> RELOADABLE = Set.of("logFormat", "logLevels", "tls");
 
+  /// The components that it also applies in `serve` mode, except for the cluster key.
+  private static final Set<String> CREDENTIALS =
+      Set.of("secrets", "s3AccessKey", "s3Secret", "s3SecretFile");
+
+  private final KintsugiNode node;
   private final NodeConfig startupConfig;
   private final Supplier<NodeConfig> source;
-  private final Consumer<TlsCertificate> certificateInstaller;
   private volatile NodeConfig current;
 
   /// @param source resolves the flags, the environment and the configuration file again
-  ConfigReloader(
-      NodeConfig startupConfig,
-      Supplier<NodeConfig> source,
-      Consumer<TlsCertificate> certificateInstaller) {
+  ConfigReloader(KintsugiNode node, NodeConfig startupConfig, Supplier<NodeConfig> source) {
+    this.node = node;
     this.startupConfig = startupConfig;
     this.source = source;
-    this.certificateInstaller = certificateInstaller;
     current = startupConfig;
   }
 
@@ -53,6 +54,9 @@ final class ConfigReloader {
     try {
       var next = source.get();
       reloadCertificate(next);
+      if (next.mode() == NodeMode.SERVE) {
+        node.replaceCredentials(next);
+      }
       current.logLevels().keySet().stream()
           .filter(name -> !next.logLevels().containsKey(name))
           .forEach(LoggingConfigurator::resetLevel);
@@ -75,21 +79,26 @@ final class ConfigReloader {
       if (problem.isPresent()) {
         throw new StartupException(problem.get());
       }
-      certificateInstaller.accept(certificate);
+      node.replaceCertificate(certificate);
     }
   }
 
   /// Compares all record components, so that a setting added later is reported by default.
-  List<String> findChangesNeedingRestart(NodeConfig next) {
+  private List<String> findChangesNeedingRestart(NodeConfig next) {
     var changed = new ArrayList<String>();
     if ((startupConfig.tls() == null) != (next.tls() == null)) {
       changed.add("tls");
     }
+    if (!Objects.equals(startupConfig.secrets().clusterKey(), next.secrets().clusterKey())) {
+      changed.add("clusterKey");
+    }
     for (var component : NodeConfig.class.getRecordComponents()) {
       var accessor = component.getAccessor();
+      boolean applied =
+          RELOADABLE.contains(component.getName())
+              || (next.mode() == NodeMode.SERVE && CREDENTIALS.contains(component.getName()));
       try {
-        if (!RELOADABLE.contains(component.getName())
-            && !Objects.equals(accessor.invoke(startupConfig), accessor.invoke(next))) {
+        if (!applied && !Objects.equals(accessor.invoke(startupConfig), accessor.invoke(next))) {
           changed.add(component.getName());
         }
       } catch (ReflectiveOperationException e) {

@@ -7,6 +7,7 @@ import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
@@ -155,6 +156,20 @@ final class KintsugiNode {
         "Certificate loaded expires={} sha256={}",
         certificate.expiresAt(),
         certificate.fingerprint());
+  }
+
+  /// Replaces the administrator token and the S3 key that the configuration supplies.
+  void replaceCredentials(NodeConfig reloaded) {
+    var token = reloaded.secrets().adminToken();
+    var secret = reloaded.s3Secret();
+    VertxEnvironment.of(vertx, new JsonObject())
+        .bus()
+        .publish(
+            AccessContract.CONFIGURATION_RELOADED,
+            new ConfiguredCredentials(
+                token == null ? null : token.reveal(),
+                secret == null ? null : reloaded.s3AccessKey(),
+                secret == null ? null : secret.reveal()));
   }
 
   /// Checks a cluster key from the environment against the data directory's key. A key given by

@@ -127,15 +127,14 @@ public final class Main {
     var started = new CompletableFuture<KintsugiNode>();
     var cancelled = Promise.<Void>promise();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, cancelled), "stop"));
+    // A reload that is requested during startup waits for it.
     var reloader =
-        new ConfigReloader(
-            config,
-            () -> options.resolve(System.getenv()),
-            certificate -> started.join().replaceCertificate(certificate));
+        started.thenApply(
+            node -> new ConfigReloader(node, config, () -> options.resolve(System.getenv())));
     // In development mode, SIGHUP keeps its meaning: closing the terminal stops the node.
     if (config.mode() == NodeMode.SERVE) {
       ConfigReloader.onHangup(() -> {
-        var _ = started.thenRun(reloader::reload);
+        var _ = reloader.thenAccept(ConfigReloader::reload);
       });
     }
     KintsugiNode node;
@@ -146,7 +145,7 @@ public final class Main {
       started.completeExceptionally(e);
       throw e;
     }
-    options.watchedFile(System.getenv()).ifPresent(reloader::watch);
+    options.watchedFile(System.getenv()).ifPresent(reloader.join()::watch);
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);
       printInitialCredentials(node.createInitialCredentials());

@@ -89,6 +89,9 @@ public final class AccessVerticle extends VerticleBase {
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> initial.checkRevocations());
+          bus.subscribe(
+              AccessContract.CONFIGURATION_RELOADED,
+              configured -> resolver.setConfiguredToken(configured.adminToken()));
           env.every(REVOCATION_CHECK_INTERVAL, initial::checkRevocations);
           env.every(PURGE_INTERVAL, () -> purge(credentials, audit, env.clock().instant()));
           return bus.registered();

@@ -23,7 +23,7 @@ final class CredentialResolver {
   private final CredentialRepository repository;
   private final CredentialIssuer issuer;
   private final InitialCredentialStore initialCredentials;
-  private final @Nullable String configuredTokenHash;
+  private @Nullable String configuredTokenHash;
 
   CredentialResolver(
       CredentialRepository repository,
@@ -33,7 +33,11 @@ final class CredentialResolver {
     this.repository = repository;
     this.issuer = issuer;
     this.initialCredentials = initialCredentials;
-    configuredTokenHash = configuredToken == null ? null : Digests.sha256Hex(configuredToken);
+    setConfiguredToken(configuredToken);
+  }
+
+  void setConfiguredToken(@Nullable String token) {
+    configuredTokenHash = token == null ? null : Digests.sha256Hex(token);
   }
 
   Future<Principal> findToken(FindToken request) {

@@ -50,7 +50,14 @@ final class LocalNodeInfo {
             .map(LocalNodeInfo::parseVerticleState)
             .toList();
     return Future.succeededFuture(
-        new NodeInfo(node, version, startedAt, state.getBoolean("ready", false), state.getBoolean("stopping", false), verticles, ports));
+        new NodeInfo(
+            node,
+            version,
+            startedAt,
+            state.getBoolean("ready", false),
+            state.getBoolean("stopping", false),
+            verticles,
+            ports));
   }
 
   private static VerticleState parseVerticleState(JsonObject json) {

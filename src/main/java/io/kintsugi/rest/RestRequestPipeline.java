@@ -49,6 +49,7 @@ final class RestRequestPipeline {
   private static final int TOO_LARGE = 413;
   private static final int UNSUPPORTED_TYPE = 415;
   private static final int SERVER_ERROR = 500;
+  private static final int HTTP2_INTERNAL_ERROR = 2;
 
   private static final ErrorResponse BADLY_ENCODED =
       ErrorResponse.of(
@@ -311,9 +312,18 @@ final class RestRequestPipeline {
                     KintsugiException.from(cause).text());
               }
               bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
-              context.request().connection().close();
+              abort(context.request());
             });
       }
+    }
+  }
+
+  /// HTTP/2 resets only this stream, because other requests share the connection.
+  private static void abort(HttpServerRequest request) {
+    if (request.version() == HttpVersion.HTTP_2) {
+      request.response().reset(HTTP2_INTERNAL_ERROR);
+    } else {
+      request.connection().close();
     }
   }
 

@@ -72,7 +72,7 @@ public final class LocalAccessPolicy {
 
   private static boolean isSameOrigin(String origin, HostAndPort host) {
     return origin.equalsIgnoreCase("http://" + authority(host))
- || origin.equalsIgnoreCase("https://" + authority(host));
+        || origin.equalsIgnoreCase("https://" + authority(host));
   }
 
   private static KintsugiException crossOriginFailure() {

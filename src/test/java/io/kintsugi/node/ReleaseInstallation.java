@@ -87,12 +87,18 @@ final class ReleaseInstallation {
 
   private Map<String, String> environment() {
     return Map.of(
-        "JAVA_HOME", System.getProperty("java.home"),
-        "HOME", directory.toString(),
-        "JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1",
-        "KINTSUGI_HEAP", "512m",
-        "KINTSUGI_NO_BUILD", "1",
-        "KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
+        "JAVA_HOME",
+        System.getProperty("java.home"),
+        "HOME",
+        directory.toString(),
+        "JDK_JAVA_OPTIONS",
+        "-XX:TieredStopAtLevel=1",
+        "KINTSUGI_HEAP",
+        "512m",
+        "KINTSUGI_NO_BUILD",
+        "1",
+        "KINTSUGI_PARENT",
+        Long.toString(ProcessHandle.current().pid()));
   }
 
   CommandRunner.Result run(Map<String, String> variables, String... args) throws Exception {
@@ -117,7 +123,10 @@ final class ReleaseInstallation {
     var server = new Server(builder.start(), output, log);
     await()
         .atMost(TIMEOUT)
-        .until(() -> server.output().contains("ready http=") || !server.process().isAlive());
+        .untilAsserted(() ->
+            assertThat(server.output().contains("ready http=") || !server.process().isAlive())
+                .as(server.log())
+                .isTrue());
     assertThat(server.process().isAlive()).as(server.log()).isTrue();
     return server;
   }

@@ -162,9 +162,11 @@ class ServeIT {
     cli("buckets", "add", "backups");
     cli("buckets", "add", "other");
     var output = cli("keys", "add", "--grant", "backups=write", "--json");
-    var created = new JsonObject(output.substring(output.indexOf('{'), output.lastIndexOf('}') + 1));
+    var created =
+        new JsonObject(output.substring(output.indexOf('{'), output.lastIndexOf('}') + 1));
     var key =
-        AwsBasicCredentials.create(created.getString("access_key"), created.getString("secret_key"));
+        AwsBasicCredentials.create(
+            created.getString("access_key"), created.getString("secret_key"));
     var s3Url = server.printed("s3");
     Files.write(Files.createDirectory(directory.resolve("photos")).resolve("one.raw"), CONTENT);
     var restic =
@@ -269,7 +271,14 @@ class ServeIT {
   void restartKeepsDataAndCredentialsWithoutPrintingThem() throws Exception {
     server.stop();
     writeConfig("");
-    server = serve(Map.of(), "--tls", "off", "--watch");
+    Files.writeString(directory.resolve("token"), "first-configured-token");
+    Files.writeString(directory.resolve("secret"), "first-secret");
+    var env =
+        Map.of(
+            "KINTSUGI_ADMIN_TOKEN_FILE", "token",
+            "KINTSUGI_S3_ACCESS_KEY", "configured",
+            "KINTSUGI_S3_SECRET_KEY_FILE", "secret");
+    server = serve(env, "--tls", "off", "--watch");
     assertThat(server.output()).doesNotContain("KINTSUGI_TOKEN", "AWS_");
     assertThat(statusWithToken(server.printed("http"), token)).isEqualTo(200);
     assertThat(download(server.printed("s3"), "drained")).isEqualTo(CONTENT);
@@ -277,9 +286,24 @@ class ServeIT {
 
   @Test
   @Order(6)
-  void watchReloadsAChangedFile() throws Exception {
+  void watchReloadsAChangedFileAndRotatesConfiguredCredentials() throws Exception {
+    var restUrl = server.printed("http");
+    var s3Url = server.printed("s3");
+    var firstKey = AwsBasicCredentials.create("configured", "first-secret");
+    var secondKey = AwsBasicCredentials.create("configured", "second-secret");
+    assertThat(statusWithToken(restUrl, "first-configured-token")).isEqualTo(200);
+    assertThat(put(s3Url, firstKey, "other", "rotated", new byte[1])).isEqualTo(200);
+
+    Files.writeString(directory.resolve("token"), "second-configured-token");
+    Files.writeString(directory.resolve("secret"), "second-secret");
     writeConfig("[log]\nformat = \"json\"\n");
     server.awaitLog("\"Configuration reloaded\"");
+
+    await().atMost(TIMEOUT).until(() -> statusWithToken(restUrl, "first-configured-token") == 401);
+    assertThat(statusWithToken(restUrl, "second-configured-token")).isEqualTo(200);
+    assertThat(put(s3Url, firstKey, "other", "rotated", new byte[1])).isEqualTo(403);
+    assertThat(put(s3Url, secondKey, "other", "rotated", new byte[1])).isEqualTo(200);
+    assertThat(server.log()).doesNotContain("configured-token", "-secret", "after a restart");
   }
 
   @Test
@@ -309,7 +333,8 @@ class ServeIT {
     var file = Files.writeString(directory.resolve("nginx.conf"), config);
     var log = directory.resolve("nginx.log");
     var nginx =
-        new ProcessBuilder("nginx", "-p", directory.toString(), "-c", file.toString(), "-e", "stderr")
+        new ProcessBuilder(
+                "nginx", "-p", directory.toString(), "-c", file.toString(), "-e", "stderr")
             .redirectError(log.toFile())
             .start();
     try {

@@ -1,6 +1,7 @@
 package io.kintsugi.s3.auth;
 
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// Finds the secret and the grants of an access key, which is either the key in the node's
 /// configuration or one that an administrator has created.
 public final class S3KeyResolver {
-  private final @Nullable S3Credentials configured;
+  private @Nullable S3Credentials configured;
   private final CredentialCache<S3Credentials> stored;
 
   public S3KeyResolver(RuntimeEnvironment env, @Nullable S3Credentials configured) {
@@ -24,6 +25,14 @@ public final class S3KeyResolver {
                 env.bus()
                     .request(AccessContract.FIND_S3_KEY, new FindS3Key(accessKey))
                     .map(key -> new S3Credentials(key.principal(), key.secretKey())));
+    env.bus().subscribe(AccessContract.CONFIGURATION_RELOADED, this::replaceConfiguredKey);
+  }
+
+  private void replaceConfiguredKey(ConfiguredCredentials credentials) {
+    configured =
+        credentials.accessKey() == null || credentials.secretKey() == null
+            ? null
+            : new S3Credentials(credentials.accessKey(), credentials.secretKey());
   }
 
   /// Fails with InvalidAccessKeyId for an unknown key, and with a retryable error if the key cannot
