@@ -283,7 +283,12 @@ final class KintsugiNode {
       vertx
           .deployVerticle(entry.type(), options)
           .onSuccess(deploying::tryComplete)
-          .onFailure(deploying::tryFail);
+          // `await` would rethrow a checked exception or an error, and so skip the cleanup.
+          .onFailure(cause ->
+              deploying.tryFail(
+                  cause instanceof RuntimeException
+                      ? cause
+                      : new StartupException(cause.toString(), cause)));
       var id = awaitDeployment(entry.name(), deploying.future(), SLOW_START_WARNING_INTERVAL);
       deployments.push(new Deployment(entry.name(), id));
       recordState(entry, "deployed");

@@ -126,7 +126,12 @@ public final class HttpListeners {
         })
         .recover(cause -> {
           if (!isIpv6Unavailable(host, cause)) {
-            return Future.failedFuture(cause);
+            return Future.failedFuture(
+                KintsugiException.of(
+                        FailureCode.UNAVAILABLE,
+                        "Cannot listen on %s port %d: %s"
+                            .formatted(host, Math.max(port, 0), cause.getMessage()))
+                    .withCause(cause));
           }
           LOG.info("Skipping unavailable listen address: address={}", host);
           return Future.succeededFuture(port);

@@ -109,4 +109,18 @@ class HttpListenersTest {
           .hasMessageContainingAll("port " + taken.getLocalPort() + " is in use", "--port");
     }
   }
+
+  @Test
+  void namesAnAddressThatTheMachineDoesNotHave() {
+    var listeners =
+        new HttpListeners(
+            vertx,
+            new HttpServerOptions(),
+            List.of("203.0.113.7"),
+            "--port",
+            request -> request.response().end(),
+            HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER);
+    assertThatThrownBy(() -> listeners.listen(9000).await())
+        .hasMessageContaining("Cannot listen on 203.0.113.7 port 9000");
+  }
 }
