@@ -15,6 +15,7 @@ import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.PathSuggester;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.RestErrorCode;
+import io.kintsugi.web.auth.TokenRedactor;
 import io.vertx.core.Future;
 import io.vertx.core.VertxException;
 import io.vertx.core.buffer.Buffer;
@@ -96,7 +97,7 @@ final class RestRequestPipeline {
     LOG.debug(
         "Request completed: method={} path={} status={} micros={}",
         request.method(),
-        request.path(),
+        TokenRedactor.redact(request.path()),
         status,
         nanos / 1_000);
   }
@@ -221,7 +222,7 @@ final class RestRequestPipeline {
           .log(
               "request failed method={} path={} status={}: {}",
               context.request().method(),
-              context.request().path(),
+              TokenRedactor.redact(context.request().path()),
               response.status(),
               failure.text());
     }
@@ -308,7 +309,7 @@ final class RestRequestPipeline {
               if (!isClientDisconnect(cause)) {
                 LOG.warn(
                     "Response aborted: path={} error={}",
-                    context.request().path(),
+                    TokenRedactor.redact(context.request().path()),
                     KintsugiException.from(cause).text());
               }
               bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));

@@ -25,11 +25,15 @@ final class NodeS3Client implements AutoCloseable {
   private final S3Client client;
 
   NodeS3Client(String url) {
+    this(url, CREDENTIALS);
+  }
+
+  NodeS3Client(String url, StaticCredentialsProvider credentials) {
     client =
         S3Client.builder()
             .endpointOverride(URI.create(url))
             .region(Region.US_EAST_1)
-            .credentialsProvider(CREDENTIALS)
+            .credentialsProvider(credentials)
             .forcePathStyle(true)
             // The JDK discards the body of an error that is sent instead of 100 Continue.
             .serviceConfiguration(c -> c.expectContinueEnabled(false))
@@ -39,10 +43,14 @@ final class NodeS3Client implements AutoCloseable {
   }
 
   static S3Presigner presigner(String url) {
+    return presigner(url, CREDENTIALS);
+  }
+
+  static S3Presigner presigner(String url, StaticCredentialsProvider credentials) {
     return S3Presigner.builder()
         .endpointOverride(URI.create(url))
         .region(Region.US_EAST_1)
-        .credentialsProvider(CREDENTIALS)
+        .credentialsProvider(credentials)
         .serviceConfiguration(
             software.amazon.awssdk.services.s3.S3Configuration.builder()
                 .pathStyleAccessEnabled(true)

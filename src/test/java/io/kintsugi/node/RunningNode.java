@@ -138,10 +138,13 @@ public final class RunningNode implements AutoCloseable {
             "--sun-misc-unsafe-memory-access=allow"));
     command.addAll(NodeClassPath.jvmArgs());
     command.add("io.kintsugi.Main");
+    if (flags.contains("serve")) {
+      command.add("serve");
+    }
     if (!flags.contains("--verticles")) {
       command.addAll(List.of("--verticles", Path.of("verticles.json").toAbsolutePath().toString()));
     }
-    command.addAll(flags);
+    flags.stream().filter(flag -> !flag.equals("serve")).forEach(command::add);
     return command;
   }
 
@@ -356,6 +359,11 @@ public final class RunningNode implements AutoCloseable {
   /// Sends SIGTERM without waiting.
   void requestStop() {
     process.destroy();
+  }
+
+  /// Returns everything that the node has written, across restarts.
+  List<String> outputLines() {
+    return List.copyOf(log);
   }
 
   String logTail() {

@@ -16,12 +16,12 @@ import java.util.Set;
 public final class OpenApiValidator {
   private final JsonObject document;
 
-  OpenApiValidator(JsonObject document) {
+  public OpenApiValidator(JsonObject document) {
     this.document = document;
   }
 
   /// Returns all operations in the form `GET /path`.
-  Set<String> operations() {
+  public Set<String> operations() {
     var operations = new LinkedHashSet<String>();
     var paths = document.getJsonObject("paths");
     for (var path : paths.fieldNames()) {
@@ -32,7 +32,7 @@ public final class OpenApiValidator {
     return operations;
   }
 
-  JsonObject operation(String method, String path) {
+  public JsonObject operation(String method, String path) {
     return document
         .getJsonObject("paths")
         .getJsonObject(path)

@@ -159,7 +159,7 @@ public final class AccessResource {
   private static Map<String, GrantLevel> readGrants(JsonFieldReader body) {
     var grants = new HashMap<String, GrantLevel>();
     requireNonNullElse(body.textMap("grants"), Map.<String, String>of())
-        .forEach((bucket, level) -> grants.put(bucket, LabeledEnum.parse(GrantLevel.class, level)));
+        .forEach((bucket, label) -> grants.put(bucket, LabeledEnum.parse(GrantLevel.class, label)));
     return grants;
   }
 

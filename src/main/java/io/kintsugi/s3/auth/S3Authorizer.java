@@ -48,7 +48,8 @@ public final class S3Authorizer {
       case S3Operation.AbortUpload op -> write(op.bucket());
       case S3Operation.CopyObject op -> copy(op.source().bucket(), op.bucket());
       case S3Operation.UploadPartCopy op -> copy(op.source().bucket(), op.bucket());
-      case S3Operation.CreateBucket op -> own(op.bucket());
+      // The handler requires ownership unless the bucket exists.
+      case S3Operation.CreateBucket op -> write(op.bucket());
       case S3Operation.DeleteBucket op -> own(op.bucket());
       case S3Operation.PutBucketVersioning op -> own(op.bucket());
     };

@@ -1,7 +1,10 @@
 package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
@@ -63,7 +66,8 @@ public final class BucketHandlers {
     if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
     }
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+    return requireOwner(context.authenticated().principal(), create.bucket())
+        .compose(_ -> BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true))
         .compose(document ->
             env.bus()
                 .request(
@@ -72,6 +76,24 @@ public final class BucketHandlers {
                         create.bucket(), null, null, XmlRequestParser.parseLocation(document))))
         .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
+  }
+
+  /// Tells a writer that the bucket exists instead of denying it, because clients such as rclone
+  /// try to create the bucket before every upload.
+  private Future<Void> requireOwner(Principal principal, String bucket) {
+    if (AccessPolicy.allows(principal, GrantLevel.OWNER, bucket)) {
+      return Future.succeededFuture();
+    }
+    return find(bucket)
+        .transform(found -> {
+          if (found.succeeded()) {
+            throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+          }
+          var failure = KintsugiException.from(found.cause());
+          throw failure.is(FailureCode.NOT_FOUND)
+              ? AccessPolicy.denied(GrantLevel.OWNER, bucket)
+              : failure;
+        });
   }
 
   public Future<Void> head(S3RequestContext context, String bucket) {

@@ -43,11 +43,15 @@ public final class AccessPolicy {
   /// Throws FORBIDDEN unless the principal has at least this level in the bucket.
   public static void require(Principal principal, GrantLevel level, String bucket) {
     if (!allows(principal, level, bucket)) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN,
-          "This call requires " + level.label() + " access to " + bucket,
-          "required_grant",
-          level.label());
+      throw denied(level, bucket);
     }
+  }
+
+  public static KintsugiException denied(GrantLevel level, String bucket) {
+    return KintsugiException.of(
+        FailureCode.FORBIDDEN,
+        "This call requires " + level.label() + " access to " + bucket,
+        "required_grant",
+        level.label());
   }
 }

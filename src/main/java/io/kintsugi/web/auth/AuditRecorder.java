@@ -22,7 +22,6 @@ import org.slf4j.LoggerFactory;
 /// operator must be able to act during an outage.
 public final class AuditRecorder {
   private static final Logger LOG = LoggerFactory.getLogger(AuditRecorder.class);
-  private static final Pattern TOKEN = Pattern.compile(AccessContract.TOKEN_PREFIX + "\\w{20,}");
   private static final Pattern CONTROL_CHARACTER = Pattern.compile("\\p{Cc}");
   private static final int MAX_TARGET_LENGTH = 1_200;
 
@@ -87,9 +86,8 @@ public final class AuditRecorder {
         outcome);
   }
 
-  /// Hides a token that a caller passed in place of its id.
   private static String sanitize(String target) {
-    var text = CONTROL_CHARACTER.matcher(TOKEN.matcher(target).replaceAll("***")).replaceAll("?");
+    var text = CONTROL_CHARACTER.matcher(TokenRedactor.redact(target)).replaceAll("?");
     return text.length() > MAX_TARGET_LENGTH ? text.substring(0, MAX_TARGET_LENGTH) : text;
   }
 

@@ -26,7 +26,9 @@ public final class CredentialCache<V> {
   static final Duration REFRESH_AGE = Duration.ofMillis(750);
 
   private static final int MAX_ENTRIES = 10_000;
-  private static final int MAX_PENDING_LOOKUPS = 1_000;
+
+  /// Does not apply to cached credentials, so a flood of guesses cannot block their reload.
+  static final int MAX_PENDING_LOOKUPS = 256;
 
   private record Entry<T>(T value, long startNanos) {}
 
@@ -78,7 +80,7 @@ public final class CredentialCache<V> {
     if (running != null && !isOlder(running, now, MAX_AGE)) {
       return running.value();
     }
-    if (pending.size() >= MAX_PENDING_LOOKUPS) {
+    if (pending.size() >= MAX_PENDING_LOOKUPS && entries.getIfPresent(key) == null) {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "Too many credentials are being verified. Try again."));

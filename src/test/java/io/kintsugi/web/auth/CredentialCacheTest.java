@@ -68,6 +68,21 @@ class CredentialCacheTest {
   }
 
   @Test
+  void floodOfGuessesIsBoundedAndDoesNotBlockKnownCredentials() {
+    cache.get("key");
+    lookups.getFirst().complete("valid");
+    for (int i = 0; i < CredentialCache.MAX_PENDING_LOOKUPS; i++) {
+      cache.get("guess-" + i);
+    }
+    nanos += CredentialCache.MAX_AGE.toNanos();
+
+    assertThat(cache.get("another-guess").failed()).isTrue();
+    var request = cache.get("key");
+    lookups.getLast().complete("still valid");
+    assertThat(request.result()).isEqualTo("still valid");
+  }
+
+  @Test
   void lookupThatStartedBeforeAChangeIsNotCached() {
     cache.get("key");
     cache.clear();

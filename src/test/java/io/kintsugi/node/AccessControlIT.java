@@ -1,0 +1,560 @@
+package io.kintsugi.node;
+
+import static io.kintsugi.contract.access.GrantLevel.OWNER;
+import static io.kintsugi.contract.access.GrantLevel.READ;
+import static io.kintsugi.contract.access.GrantLevel.WRITE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.cli.CliResult;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.rest.OpenApiValidator;
+import io.kintsugi.rest.RestTestClient;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.sql.TestPostgres;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.Bucket;
+import software.amazon.awssdk.services.s3.model.BucketAlreadyOwnedByYouException;
+import software.amazon.awssdk.services.s3.model.ObjectAttributes;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+
+/// Tests access control through REST, S3 and the CLI on a node started with `serve` (E7).
+@ExtendWith(NodeLogs.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class AccessControlIT {
+  private static final byte[] CONTENT = "content".getBytes(UTF_8);
+  private static final List<String> PERMISSIONS =
+      List.of("monitoring:read", "monitoring:write", "metrics:write");
+
+  /// Everything else needs a token. Extending this list is a security decision.
+  private static final Set<String> OPEN_PATHS =
+      Set.of("/livez", "/readyz", "/api/v1/health", "/", "/openapi.json", "/docs", "/docs/{file}");
+
+  private record S3Call(String operation, GrantLevel level, BiConsumer<S3Client, String> call) {}
+
+  private record Key(String accessKey, String secretKey) {
+    StaticCredentialsProvider provider() {
+      return StaticCredentialsProvider.create(AwsBasicCredentials.create(accessKey, secretKey));
+    }
+  }
+
+  private final List<String> secrets = new ArrayList<>();
+  private final List<String> errorBodies = new ArrayList<>();
+  private RunningNode node;
+  private RestTestClient rest;
+  private OpenApiValidator openApi;
+  private String adminToken;
+  private Key adminKey;
+
+  @BeforeAll
+  void start(@TempDir Path temp) throws Exception {
+    node =
+        RunningNode.start(
+            temp.resolve("data"), "serve", "--listen=127.0.0.1", "--tls=off", "--origins=3");
+    rest = new RestTestClient(URI.create(node.httpUrl()).getPort());
+    openApi = new OpenApiValidator(rest.get("/openapi.json").json());
+    adminToken = printed("KINTSUGI_TOKEN");
+    adminKey = new Key(printed("AWS_ACCESS_KEY_ID"), printed("AWS_SECRET_ACCESS_KEY"));
+    secrets.addAll(List.of(adminToken, adminKey.secretKey()));
+
+    var levels = JsonObject.of("rest", "trace", "s3", "trace", "access", "trace", "web", "trace");
+    admin("PUT", "/admin/logging", JsonObject.of("levels", levels));
+    var files = temp.resolve("files");
+    Files.createDirectories(files.resolve("photos"));
+    admin(
+        "POST",
+        "/api/v1/origins",
+        JsonObject.of(
+            "id", "nas", "origin_type", "local", "role", "files", "path", files.toString()));
+    var sources = JsonArray.of(JsonObject.of("origin", "nas", "path", "photos"));
+    admin("PUT", "/api/v1/trees/photos", JsonObject.of("sources", sources, "writes", true));
+    try (var store = s3(adminKey)) {
+      store.createBucket("mine");
+      store.createBucket("private");
+      assertThat(bucketNames(store)).containsExactly("mine", "photos", "private");
+      for (var bucket : bucketNames(store)) {
+        store.put(bucket, "file", CONTENT);
+      }
+    }
+  }
+
+  @AfterAll
+  void stop() {
+    rest.close();
+    node.close();
+  }
+
+  @Test
+  void everyRouteRejectsMissingExpiredRevokedAndInsufficientTokens() {
+    var expired = createToken(JsonObject.of("expires_in", "1s"));
+    var revoked = createToken(new JsonObject());
+    assertThat(status("GET", "/api/v1/users", revoked.getString("token"))).isEqualTo(200);
+    admin("DELETE", "/api/v1/tokens/" + revoked.getString("id"), null);
+    await().until(() -> status("GET", "/api/v1/users", expired.getString("token")) == 401);
+    var invalid =
+        Arrays.asList(null, "guessed", expired.getString("token"), revoked.getString("token"));
+
+    var lacking = new HashMap<String, String>();
+    for (var operation : openApi.operations()) {
+      var method = operation.substring(0, operation.indexOf(' '));
+      var template = operation.substring(operation.indexOf(' ') + 1);
+      var path = template.replace("{file}", "swagger-ui.css").replaceAll("\\{\\w+}", "photos");
+      if (method.equals("GET") && OPEN_PATHS.contains(template)) {
+        assertThat(status(method, path, null)).as(operation).isEqualTo(200);
+        continue;
+      }
+      for (var token : invalid) {
+        assertThat(status(method, path, token)).as(operation).isEqualTo(401);
+      }
+      var required = openApi.operation(method, template).getString("x-permission");
+      var token = lacking.computeIfAbsent(required, this::createTokenWithEverythingExcept);
+      assertThat(status(method, path, token)).as(operation).isEqualTo(403);
+      if (method.equals("GET")) {
+        assertThat(status("HEAD", path, null)).as(operation).isEqualTo(401);
+      } else {
+        assertThat(required).as(operation).isNotIn("monitoring:read", "data:read");
+      }
+    }
+    assertThat(lacking).containsKeys("admin", "monitoring:read", "data:read", "data:write");
+    for (var path : List.of("//api/v1/users", "/docs/../api/v1/users", "/api/v1/%75sers/")) {
+      assertThat(status("GET", path, null)).as(path).isIn(401, 404);
+    }
+  }
+
+  private String createTokenWithEverythingExcept(String required) {
+    var permissions = PERMISSIONS.stream().filter(name -> !name.equals(required)).toList();
+    var grants =
+        switch (required) {
+          case "data:read" -> JsonObject.of("mine", "owner");
+          case "data:write" -> JsonObject.of("*", "read");
+          default -> JsonObject.of("*", "owner");
+        };
+    return createToken(JsonObject.of("permissions", permissions, "grants", grants))
+        .getString("token");
+  }
+
+  @Test
+  void healthShowsComponentsOnlyToMonitoringTokens() {
+    var reader = createToken(JsonObject.of("permissions", List.of("monitoring:read")));
+    var writer = createToken(JsonObject.of("permissions", List.of("metrics:write")));
+    for (var token : Arrays.asList(null, "guessed", writer.getString("token"))) {
+      assertThat(call("GET", "/api/v1/health", null, token).json().fieldNames())
+          .containsExactlyInAnyOrder("status", "timestamp");
+    }
+    assertThat(call("GET", "/api/v1/health", null, reader.getString("token")).json().fieldNames())
+        .contains("components");
+  }
+
+  @Test
+  void grantsOfATokenOpenTreeFilesAndBlocksAndNothingElse() {
+    var content = "x".repeat(300_000);
+    var file = "/api/v1/trees/photos/content?key=by-rest";
+    var writer = createToken(JsonObject.of("grants", JsonObject.of("photos", "write")));
+    var token = writer.getString("token");
+    assertThat(call("PUT", file, content, token).status()).isBetween(200, 201);
+    assertThat(call("GET", file, null, token).response().body()).isEqualTo(content);
+    assertThat(status("GET", "/api/v1/blocks", token)).isEqualTo(403);
+    assertThat(status("GET", "/api/v1/trees", token)).isEqualTo(403);
+
+    admin(
+        "PUT",
+        "/api/v1/tokens/" + writer.getString("id") + "/grants",
+        JsonObject.of("grants", JsonObject.of(".blocks", "WRITE")));
+    assertThat(call("POST", "/api/v1/blocks", content, token).status()).isBetween(200, 201);
+    assertThat(status("GET", file, token)).isEqualTo(403);
+  }
+
+  @Test
+  void everyS3OperationNeedsItsGrantLevel() {
+    var calls = s3Calls();
+    assertThat(calls.stream().map(S3Call::operation).distinct())
+        .containsExactlyInAnyOrderElementsOf(
+            Stream.of(S3Operation.class.getPermittedSubclasses())
+                .map(Class::getSimpleName)
+                .filter(name -> !name.equals("ListBuckets"))
+                .toList());
+    for (var level : GrantLevel.values()) {
+      try (var store = s3(createKey("mine=" + level.label(), "photos=" + level.label()))) {
+        assertThat(bucketNames(store)).containsExactly("mine", "photos");
+        for (var call : calls) {
+          for (var bucket : List.of("mine", "photos", "private", "missing")) {
+            boolean granted = bucket.equals("mine") || bucket.equals("photos");
+            // Trees support neither tagging nor the operations of an owner.
+            boolean refusedByTree =
+                bucket.equals("photos")
+                    && (call.level() == OWNER || call.operation().endsWith("Tagging"));
+            if (!refusedByTree) {
+              assertThat(isDenied(() -> call.call().accept(store.client(), bucket)))
+                  .as("%s in %s with %s", call.operation(), bucket, level)
+                  .isEqualTo(!granted || !level.includes(call.level()));
+            }
+          }
+        }
+      }
+    }
+  }
+
+  private static List<S3Call> s3Calls() {
+    var body = RequestBody.fromBytes(CONTENT);
+    var upload = "0".repeat(32);
+    var object = ObjectIdentifier.builder().key("new").build();
+    return List.of(
+        new S3Call("HeadBucket", READ, (s3, b) -> s3.headBucket(r -> r.bucket(b))),
+        new S3Call("GetBucketLocation", READ, (s3, b) -> s3.getBucketLocation(r -> r.bucket(b))),
+        new S3Call(
+            "GetBucketVersioning", READ, (s3, b) -> s3.getBucketVersioning(r -> r.bucket(b))),
+        new S3Call("GetBucketSetting", READ, (s3, b) -> s3.getBucketAcl(r -> r.bucket(b))),
+        new S3Call("ListObjectsV1", READ, (s3, b) -> s3.listObjects(r -> r.bucket(b))),
+        new S3Call("ListObjectsV2", READ, (s3, b) -> s3.listObjectsV2(r -> r.bucket(b))),
+        new S3Call("ListObjectVersions", READ, (s3, b) -> s3.listObjectVersions(r -> r.bucket(b))),
+        new S3Call("ListUploads", READ, (s3, b) -> s3.listMultipartUploads(r -> r.bucket(b))),
+        new S3Call(
+            "ListParts", READ, (s3, b) -> s3.listParts(r -> r.bucket(b).key("k").uploadId(upload))),
+        new S3Call("GetObject", READ, (s3, b) -> s3.getObjectAsBytes(r -> r.bucket(b).key("file"))),
+        new S3Call("GetObject", READ, (s3, b) -> s3.headObject(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "GetObjectAttributes",
+            READ,
+            (s3, b) ->
+                s3.getObjectAttributes(
+                    r -> r.bucket(b).key("file").objectAttributes(ObjectAttributes.E_TAG))),
+        new S3Call(
+            "GetObjectSetting", READ, (s3, b) -> s3.getObjectAcl(r -> r.bucket(b).key("file"))),
+        new S3Call("PutObject", WRITE, (s3, b) -> s3.putObject(r -> r.bucket(b).key("new"), body)),
+        new S3Call("CopyObject", WRITE, (s3, b) -> copy(s3, "mine", b)),
+        new S3Call("DeleteObject", WRITE, (s3, b) -> s3.deleteObject(r -> r.bucket(b).key("new"))),
+        new S3Call(
+            "DeleteObjects",
+            WRITE,
+            (s3, b) -> s3.deleteObjects(r -> r.bucket(b).delete(d -> d.objects(object)))),
+        new S3Call(
+            "DeleteObjectTagging",
+            WRITE,
+            (s3, b) -> s3.deleteObjectTagging(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "CreateUpload", WRITE, (s3, b) -> s3.createMultipartUpload(r -> r.bucket(b).key("k"))),
+        new S3Call(
+            "UploadPart",
+            WRITE,
+            (s3, b) ->
+                s3.uploadPart(r -> r.bucket(b).key("k").uploadId(upload).partNumber(1), body)),
+        new S3Call("UploadPartCopy", WRITE, (s3, b) -> copyPart(s3, "mine", b, upload)),
+        new S3Call(
+            "CompleteUpload",
+            WRITE,
+            (s3, b) -> s3.completeMultipartUpload(r -> r.bucket(b).key("k").uploadId(upload))),
+        new S3Call(
+            "AbortUpload",
+            WRITE,
+            (s3, b) -> s3.abortMultipartUpload(r -> r.bucket(b).key("k").uploadId(upload))),
+        new S3Call("CreateBucket", WRITE, (s3, b) -> s3.createBucket(r -> r.bucket(b))),
+        new S3Call("DeleteBucket", OWNER, (s3, b) -> s3.deleteBucket(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketVersioning",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketVersioning(
+                    r -> r.bucket(b).versioningConfiguration(v -> v.status("Suspended")))));
+  }
+
+  @Test
+  void onlyAnOwnerCreatesABucket() {
+    try (var writer = s3(createKey("*=write"));
+        var owner = s3(createKey("new-bucket=owner"))) {
+      assertThat(isDenied(() -> writer.createBucket("new-bucket"))).isTrue();
+      owner.createBucket("new-bucket");
+      assertThatThrownBy(() -> writer.createBucket("new-bucket"))
+          .isInstanceOf(BucketAlreadyOwnedByYouException.class);
+      owner.client().deleteBucket(r -> r.bucket("new-bucket"));
+    }
+  }
+
+  @Test
+  void copyNeedsReadAccessToItsSource() {
+    var key = createKey("mine=write");
+    try (var store = s3(key)) {
+      var s3 = store.client();
+      var upload = s3.createMultipartUpload(r -> r.bucket("mine").key("k")).uploadId();
+      for (var source : List.of("private", "photos")) {
+        assertThat(isDenied(() -> copy(s3, source, "mine"))).as(source).isTrue();
+        assertThat(isDenied(() -> copyPart(s3, source, "mine", upload))).as(source).isTrue();
+      }
+      cli("keys", "set", key.accessKey(), "--grant=mine=write", "--grant=*=read");
+      for (var source : List.of("private", "photos")) {
+        copy(s3, source, "mine");
+        copyPart(s3, source, "mine", upload);
+        assertThat(store.get("mine", "new")).isEqualTo(CONTENT);
+      }
+    }
+  }
+
+  private static void copy(S3Client s3, String source, String target) {
+    s3.copyObject(r ->
+        r.sourceBucket(source).sourceKey("file").destinationBucket(target).destinationKey("new"));
+  }
+
+  private static void copyPart(S3Client s3, String source, String target, String upload) {
+    s3.uploadPartCopy(r ->
+        r.sourceBucket(source)
+            .sourceKey("file")
+            .destinationBucket(target)
+            .destinationKey("k")
+            .uploadId(upload)
+            .partNumber(1));
+  }
+
+  @Test
+  void presignedUrlHasTheCurrentRightsOfItsKey() {
+    var key = createKey("mine=read");
+    assertThat(presignedGet(key, "mine").response().body()).isEqualTo("content");
+    assertThat(presignedGet(key, "private").status()).isEqualTo(403);
+    assertThat(presignedGet(new Key(key.accessKey(), adminKey.secretKey()), "mine").status())
+        .isEqualTo(403);
+    cli("keys", "remove", key.accessKey());
+    assertThat(presignedGet(key, "mine").response().body()).contains("InvalidAccessKeyId");
+    assertThat(presignedGet(new Key("kintsugi", "kintsugi-secret"), "mine").status())
+        .isEqualTo(403);
+  }
+
+  private RestTestClient.Response presignedGet(Key key, String bucket) {
+    try (var presigner = NodeS3Client.presigner(node.s3Url(), key.provider());
+        var http = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      var url =
+          presigner
+              .presignGetObject(p ->
+                  p.signatureDuration(Duration.ofMinutes(5))
+                      .getObjectRequest(r -> r.bucket(bucket).key("file")))
+              .url();
+      var response = http.get(url.getFile());
+      errorBodies.add(response.response().body());
+      return response;
+    }
+  }
+
+  @Test
+  void revocationAndExpiryTakeEffectWithinTwoSecondsWithoutAnEvent() throws Exception {
+    cli("users", "add", "temporary", "--permission=monitoring:read");
+    var token = cli("tokens", "add", "--user=temporary").strip();
+    secrets.add(token);
+    var key = parseKey(cli("keys", "add", "--user=temporary", "--grant=mine=read"));
+    var expiring = parseKey(cli("keys", "add", "--grant=mine=read", "--expires-in=1s"));
+    assertThat(status("GET", "/status/health", token)).isEqualTo(200);
+    assertThat(presignedGet(key, "mine").status()).isEqualTo(200);
+
+    // This is what a node sees if another node revokes the credentials and its event is lost.
+    new NodeDatabase(node.data())
+        .query("DELETE FROM access.app_user WHERE name = 'temporary' RETURNING name");
+    Thread.sleep(Duration.ofSeconds(2));
+
+    assertThat(status("GET", "/status/health", token)).isEqualTo(401);
+    assertThat(presignedGet(key, "mine").status()).isEqualTo(403);
+    assertThat(presignedGet(expiring, "mine").response().body()).contains("has expired");
+    assertThat(cli("keys", "list")).containsPattern(expiring.accessKey() + " .* expired");
+  }
+
+  @Test
+  void auditLogRecordsWhoChangedWhatAndTheOutcome() {
+    admin("POST", "/api/v1/users", JsonObject.of("name", "ann", "permissions", List.of("admin")));
+    var ann = createToken(JsonObject.of("user", "ann")).getString("token");
+    var limited = createToken(JsonObject.of("user", "ann", "permissions", List.of()));
+    var key = call("POST", "/api/v1/keys", "{\"grants\":{\"mine\":\"read\"}}", ann).data();
+    secrets.add(key.getString("secret_key"));
+    assertThat(status("DELETE", "/api/v1/tokens/" + ann, ann)).isEqualTo(404);
+    assertThat(status("POST", "/admin/system/stop", limited.getString("token"))).isEqualTo(403);
+    assertThat(status("GET", "/api/v1/users", ann)).isEqualTo(200);
+
+    assertThat(cli("audit", "list", "--user=ann", "--period=1h").lines().skip(1))
+        .satisfiesExactly(
+            line ->
+                assertThat(line)
+                    .contains(limited.getString("id"), "127.0.0.1", "stopSystem", "FORBIDDEN"),
+            line -> assertThat(line).contains("removeToken", "NOT_FOUND", "/api/v1/tokens/***"),
+            line ->
+                assertThat(line)
+                    .contains("createS3Key", "OK", key.getString("access_key"), "\"mine\""));
+    var first = admin("GET", "/api/v1/audit?user=ann&limit=2", null);
+    var last = admin("GET", "/api/v1/audit?user=ann&after=" + first.getLong("next_after"), null);
+    assertThat(last.getJsonArray("entries")).hasSize(1);
+
+    admin("DELETE", "/api/v1/users/ann", null);
+    assertThat(status("GET", "/api/v1/users", ann)).isEqualTo(401);
+  }
+
+  @Test
+  void invalidInputIsRejectedAsAClientError() {
+    for (var body :
+        List.of(
+            "{\"grants\":{\"mine\":\"all\"}}",
+            "{\"grants\":{\"mine\":null}}",
+            "{\"grants\":{\"Not a bucket\":\"read\"}}",
+            "{\"permissions\":[\"root\"]}",
+            "{\"permissions\":[null]}",
+            "{\"expires_in\":\"0s\"}",
+            "{\"expires_in\":\"soon\"}",
+            "{\"expires_in\":\"99999999d\"}",
+            "{\"description\":\"a\\u0000b\"}",
+            "{\"user\":\"a\\u0000b\"}")) {
+      assertThat(call("POST", "/api/v1/tokens", body, adminToken).status()).as(body).isEqualTo(400);
+    }
+    assertThat(status("DELETE", "/api/v1/keys/a%00b", adminToken)).isIn(400, 404);
+  }
+
+  @Test
+  @Order(Order.DEFAULT + 1)
+  void noSecretAppearsInLogsErrorsOrListings() {
+    var output = new ArrayList<>(errorBodies);
+    for (var listing : List.of("users", "tokens", "keys", "audit?limit=1000")) {
+      output.add(admin("GET", "/api/v1/" + listing, null).encode());
+    }
+    // Skip the lines that hand the first credentials to the operator.
+    node.outputLines().stream()
+        .filter(line -> !line.matches(" +(KINTSUGI_TOKEN|AWS_SECRET_ACCESS_KEY)=\\w+"))
+        .forEach(output::add);
+    assertThat(output)
+        .anyMatch(line -> line.contains("Request completed"))
+        .filteredOn(text -> secrets.stream().anyMatch(text::contains))
+        .isEmpty();
+  }
+
+  @Test
+  @Order(Order.DEFAULT + 2)
+  void administratorCanRebuildTheCatalogAfterTheDatabaseIsLost() throws Exception {
+    var lostToken = createToken(new JsonObject()).getString("token");
+    node.terminate();
+    TestPostgres.remove(node.data().resolve("postgres"));
+    TestPostgres.installTemplate(node.data());
+    node.restart();
+    rest.close();
+    rest = new RestTestClient(URI.create(node.httpUrl()).getPort());
+
+    assertThat(status("POST", "/admin/catalog/rebuild", null)).isEqualTo(401);
+    assertThat(status("POST", "/admin/catalog/rebuild", lostToken)).isEqualTo(401);
+    // Access control works while the catalog is fenced, and the rebuild leaves it alone.
+    var key = createKey("private=read");
+    cli("rebuild-catalog");
+
+    try (var limited = s3(key);
+        var admin = s3(adminKey)) {
+      assertThat(limited.get("private", "file")).isEqualTo(CONTENT);
+      assertThat(admin.get("mine", "file")).isEqualTo(CONTENT);
+    }
+    assertThat(node.outputLines()).filteredOn(line -> line.contains("KINTSUGI_TOKEN=")).hasSize(1);
+  }
+
+  private String printed(String variable) {
+    return valueOf(node.outputLines().stream(), variable);
+  }
+
+  private static String valueOf(Stream<String> lines, String variable) {
+    return lines
+        .map(String::strip)
+        .filter(line -> line.startsWith(variable + "="))
+        .map(line -> line.substring(variable.length() + 1))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private String cli(String... args) {
+    var result =
+        CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", adminToken), args);
+    assertThat(result.code()).as(result.toString()).isZero();
+    return result.out();
+  }
+
+  private Key createKey(String... grants) {
+    var options = Stream.of(grants).map(grant -> "--grant=" + grant);
+    return parseKey(cli(Stream.concat(Stream.of("keys", "add"), options).toArray(String[]::new)));
+  }
+
+  private Key parseKey(String output) {
+    var secret = valueOf(output.lines(), "AWS_SECRET_ACCESS_KEY");
+    secrets.add(secret);
+    return new Key(valueOf(output.lines(), "AWS_ACCESS_KEY_ID"), secret);
+  }
+
+  private JsonObject createToken(JsonObject body) {
+    var token = admin("POST", "/api/v1/tokens", body);
+    secrets.add(token.getString("token"));
+    return token;
+  }
+
+  /// Asserts success and conformance with the OpenAPI document, and returns the `data` field.
+  private JsonObject admin(String method, String target, @Nullable JsonObject body) {
+    var response = call(method, target, body == null ? null : body.encode(), adminToken);
+    assertThat(response.status()).as(response.response().body()).isBetween(200, 201);
+    var template =
+        target
+            .replaceAll("\\?.*", "")
+            .replaceAll("/(users|trees)/[^/]+", "/$1/{name}")
+            .replaceAll("/(tokens|keys)/[^/]+", "/$1/{id}");
+    openApi.assertConforms(method, template, response.status(), response.json());
+    return requireNonNull(response.data());
+  }
+
+  private int status(String method, String path, @Nullable String token) {
+    return call(method, path, null, token).status();
+  }
+
+  private RestTestClient.Response call(
+      String method, String path, @Nullable String body, @Nullable String token) {
+    var response =
+        token == null
+            ? rest.call(method, path, body)
+            : rest.call(method, path, body, "Authorization", "Bearer " + token);
+    if (response.status() >= 400) {
+      errorBodies.add(response.response().body());
+    }
+    return response;
+  }
+
+  private NodeS3Client s3(Key key) {
+    return new NodeS3Client(node.s3Url(), key.provider());
+  }
+
+  private static List<String> bucketNames(NodeS3Client store) {
+    return store.client().listBuckets().buckets().stream().map(Bucket::name).toList();
+  }
+
+  /// Other errors, such as an unknown upload, occur after authorization.
+  private boolean isDenied(Runnable call) {
+    try {
+      call.run();
+      return false;
+    } catch (S3Exception e) {
+      errorBodies.add(e.toString());
+      return e.statusCode() == 403;
+    }
+  }
+}
