@@ -50,6 +50,8 @@
     <!-- Reads PEM keys and generates certificates. The version matches the provider that smbj uses. -->
     <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId><version>1.79</version></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-circuit-breaker</artifactId></dependency>
+    <dependency><groupId>io.vertx</groupId><artifactId>vertx-mail-client</artifactId></dependency>
+    <dependency><groupId>io.vertx</groupId><artifactId>vertx-sql-client-templates</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-pg-client</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-micrometer-metrics</artifactId></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId><version>${micrometer.version}</version></dependency>

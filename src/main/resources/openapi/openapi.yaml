@@ -25,6 +25,7 @@ x-includes:
   - heal.yaml
   - policy.yaml
   - metrics.yaml
+  - alerts.yaml
   - buckets.yaml
   - origins.yaml
   - pool.yaml

@@ -357,7 +357,7 @@ final class KintsugiNode {
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
       case "access" -> addAccessConfig(json);
-      case "backup" ->
+      case "alert", "backup" ->
           json.put("postgresFile", postgresFile(config).toString())
               .put("keyFile", keyFile(config).toString());
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());

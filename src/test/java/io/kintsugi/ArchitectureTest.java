@@ -48,6 +48,7 @@ class ArchitectureTest {
           "policy",
           "access",
           "metrics",
+          "alert",
           "member",
           "federation",
           "rest",
@@ -138,7 +139,8 @@ class ArchitectureTest {
         .that()
         .resideInAnyPackage(FEATURE_PACKAGES)
         .and()
-        .resideOutsideOfPackages(BASE + ".catalog..", BASE + ".access..", BASE + ".backup..")
+        .resideOutsideOfPackages(
+            BASE + ".catalog..", BASE + ".access..", BASE + ".alert..", BASE + ".backup..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -151,7 +153,11 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideOutsideOfPackages(
-            BASE + ".rest..", BASE + ".s3..", BASE + ".web..", BASE + ".driver..")
+            BASE + ".rest..",
+            BASE + ".s3..",
+            BASE + ".web..",
+            BASE + ".driver..",
+            BASE + ".alert.delivery..")
         .should()
         .dependOnClassesThat(
             resideInAnyPackage("io.vertx.ext.web..", "io.vertx.core.http..")

@@ -1,10 +1,12 @@
 package io.kintsugi.cli;
 
+import io.kintsugi.cli.command.AlertsCommand;
 import io.kintsugi.cli.command.AuditCommand;
 import io.kintsugi.cli.command.BackupCommand;
 import io.kintsugi.cli.command.BucketsCommand;
 import io.kintsugi.cli.command.CacheCommand;
 import io.kintsugi.cli.command.CatalogCommand;
+import io.kintsugi.cli.command.ChannelsCommand;
 import io.kintsugi.cli.command.CompletionCommand;
 import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.GcCommand;
@@ -19,7 +21,9 @@ import io.kintsugi.cli.command.PoolCommand;
 import io.kintsugi.cli.command.ProfilesCommand;
 import io.kintsugi.cli.command.RebuildCatalogCommand;
 import io.kintsugi.cli.command.RestoreCommand;
+import io.kintsugi.cli.command.RulesCommand;
 import io.kintsugi.cli.command.ScanCommand;
+import io.kintsugi.cli.command.SilencesCommand;
 import io.kintsugi.cli.command.StatusCommand;
 import io.kintsugi.cli.command.SystemCommand;
 import io.kintsugi.cli.command.TokensCommand;
@@ -44,6 +48,10 @@ final class CommandRegistry {
           HealthCommand.class,
           DurabilityCommand.class,
           MetricsCommand.class,
+          AlertsCommand.class,
+          RulesCommand.class,
+          SilencesCommand.class,
+          ChannelsCommand.class,
           BucketsCommand.class,
           TreesCommand.class,
           MountCommand.class,

@@ -64,6 +64,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "scan",
           "heal",
           "metrics",
+          "alert",
           "federation");
 
   public VerticleDeploymentConfig {

@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.model.Aggregation;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -20,6 +21,21 @@ public final class MetricsContract {
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "metrics.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+
+  /// Lists the metrics that the series queries know.
+  public static final RpcMethod<ListMetricNames, MetricNames> LIST_METRIC_NAMES =
+      new RpcMethod<>(
+          "metrics.call.list-metric-names.v1", ListMetricNames.class, MetricNames.class);
+
+  /// Returns the history of any exported metric, for charts. Fails with INVALID_REQUEST for a
+  /// period or point count out of range.
+  public static final RpcMethod<QuerySeries, SeriesList> QUERY_SERIES =
+      new RpcMethod<>("metrics.call.query-series.v1", QuerySeries.class, SeriesList.class);
+
+  /// Reduces series to one value each, for alert rules.
+  public static final RpcMethod<AggregateSeries, AggregatedSeries> AGGREGATE_SERIES =
+      new RpcMethod<>(
+          "metrics.call.aggregate-series.v1", AggregateSeries.class, AggregatedSeries.class);
 
   /// Counter increments since the previous event from the same source.
   ///
@@ -65,6 +81,82 @@ public final class MetricsContract {
   /// @param value the latest value of a gauge, or the increase of a counter over the period
   public record MetricValue(String name, double value, String unit, Map<String, String> labels) {
     public MetricValue {
+      labels = Map.copyOf(labels);
+    }
+  }
+
+  public record ListMetricNames() {}
+
+  /// Metric names in alphabetical order, without the `kintsugi_` prefix.
+  public record MetricNames(List<String> names) {
+    public MetricNames {
+      names = List.copyOf(names);
+    }
+  }
+
+  /// Selects the history of a metric over a period that ends now.
+  ///
+  /// @param metric a Prometheus name, with or without the `kintsugi_` prefix
+  /// @param labels labels that a series must all have
+  /// @param periodMillis at most 24 hours
+  /// @param maxPoints 1 to 1,000; adjacent samples are averaged to fit
+  /// @param rate whether to return a counter's increase per second instead of its value
+  public record QuerySeries(
+      String metric, Map<String, String> labels, long periodMillis, int maxPoints, boolean rate) {
+    public QuerySeries {
+      labels = Map.copyOf(labels);
+    }
+  }
+
+  /// At most 100 series; `truncated` tells whether more matched.
+  public record SeriesList(List<Series> series, boolean truncated) {
+    public SeriesList {
+      series = List.copyOf(series);
+    }
+  }
+
+  /// The points of one series, oldest first. Times without data have no point.
+  public record Series(Map<String, String> labels, List<SeriesPoint> points) {
+    public Series {
+      labels = Map.copyOf(labels);
+      points = List.copyOf(points);
+    }
+  }
+
+  public record SeriesPoint(long epochMillis, double value) {}
+
+  /// Selects the series of a metric that have all of `labels`, and how to reduce each to a value.
+  public record SeriesSelector(
+      String metric, Map<String, String> labels, Aggregation aggregation, long windowMillis) {
+    public SeriesSelector {
+      labels = Map.copyOf(labels);
+    }
+  }
+
+  public record AggregateSeries(List<SeriesSelector> selectors) {
+    public AggregateSeries {
+      selectors = List.copyOf(selectors);
+    }
+  }
+
+  /// The result of [#AGGREGATE_SERIES]. Series without a current value are omitted.
+  ///
+  /// @param values one list per selector, in the order of the request
+  /// @param resources for the labels `origin` and `node`, all values that exist. This tells a
+  ///   removed resource from missing data. A label is omitted while its source is unavailable
+  public record AggregatedSeries(
+      List<List<SeriesValue>> values, Map<String, List<String>> resources) {
+    public AggregatedSeries {
+      values = List.copyOf(values);
+      resources = Map.copyOf(resources);
+    }
+  }
+
+  /// The aggregate of one series.
+  ///
+  /// @param partial whether the history is shorter than the window, as it is after a restart
+  public record SeriesValue(Map<String, String> labels, double value, boolean partial) {
+    public SeriesValue {
       labels = Map.copyOf(labels);
     }
   }

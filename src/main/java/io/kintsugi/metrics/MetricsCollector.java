@@ -85,6 +85,7 @@ final class MetricsCollector {
   /// The source whose response is being recorded, if any.
   private @Nullable String currentSource;
 
+  private @Nullable DurabilityReport lastDurability;
   private boolean queueRefreshPending;
   private Duration queueRefreshDelay = MIN_QUEUE_REFRESH_DELAY;
 
@@ -231,6 +232,7 @@ final class MetricsCollector {
   }
 
   private void recordDurability(DurabilityReport durability) {
+    lastDurability = durability;
     set(MetricDefinition.OBJECTS, durability.objects());
     set(MetricDefinition.BYTES, durability.bytes());
     set(MetricDefinition.BUCKETS, durability.buckets().size());
@@ -309,6 +311,11 @@ final class MetricsCollector {
 
   boolean isKnown(MetricDefinition metric) {
     return !Double.isNaN(get(metric));
+  }
+
+  /// Returns the last durability report, or null while that source is unavailable.
+  @Nullable DurabilityReport durability() {
+    return isKnown(MetricDefinition.OBJECTS) ? lastDurability : null;
   }
 
   double[] sample() {

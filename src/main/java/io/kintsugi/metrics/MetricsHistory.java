@@ -49,7 +49,7 @@ final class MetricsHistory {
     return total + (previous == null ? 0 : delta(previous, currentValue));
   }
 
-  private static double delta(double previous, double current) {
+  static double delta(double previous, double current) {
     return current >= previous ? current - previous : current;
   }
 

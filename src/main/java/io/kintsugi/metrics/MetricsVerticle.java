@@ -13,6 +13,7 @@ import io.vertx.core.VerticleBase;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
@@ -31,7 +32,8 @@ public final class MetricsVerticle extends VerticleBase {
         new MetricsHistory(
             Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
     var collector = new MetricsCollector(env, pollInterval);
-    var prometheus = new PrometheusExporter(collector);
+    var conditions = new ConditionCollector(env, collector, pollInterval);
+    var prometheus = new PrometheusExporter(collector, conditions);
     exporter = prometheus;
     var bus = env.bus();
     bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
@@ -42,6 +44,10 @@ public final class MetricsVerticle extends VerticleBase {
     bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
+    conditions.start();
+    var series = new SeriesRequestHandler(env, conditions);
+    series.register();
+    env.every(sampleInterval, () -> series.record(prometheus.scrape(Map.of())));
     var directory = config().getString("catalogDirectory");
     if (directory != null) {
       var path = Path.of(directory);

@@ -36,8 +36,10 @@ final class PrometheusExporter implements AutoCloseable {
   private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
   private final List<Meter> polledMeters = new ArrayList<>();
   private final MetricsCollector collector;
+  private final ConditionCollector conditions;
 
-  PrometheusExporter(MetricsCollector collector) {
+  PrometheusExporter(MetricsCollector collector, ConditionCollector conditions) {
+    this.conditions = conditions;
     this.collector = collector;
     registry.config().namingConvention(new VerbatimGaugeNames());
     gcMetrics.bindTo(registry);
@@ -62,6 +64,8 @@ final class PrometheusExporter implements AutoCloseable {
       }
     }
     collector.origins().forEach(this::register);
+    conditions.collect(
+        (gauge, labels, value) -> gauge(gauge.metricName(), gauge.help(), tags(labels), value));
     componentHealth.forEach((name, healthy) ->
         gauge(
             "part_healthy",
@@ -71,9 +75,12 @@ final class PrometheusExporter implements AutoCloseable {
     return registry.scrape(TEXT_FORMAT);
   }
 
+  private static List<Tag> tags(Map<String, String> labels) {
+    return labels.entrySet().stream().map(e -> Tag.of(e.getKey(), e.getValue())).toList();
+  }
+
   private void register(MetricDefinition metric) {
-    var tags =
-        metric.labels().entrySet().stream().map(e -> Tag.of(e.getKey(), e.getValue())).toList();
+    var tags = tags(metric.labels());
     switch (metric.kind()) {
       case GAUGE -> gauge(metric.metricName(), metric.help(), tags, collector.get(metric));
       case COUNTER ->

@@ -142,6 +142,11 @@ class RestVerticleTest extends RestFixture {
     for (var operation : openApi.operations()) {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
+      if (template.matches(
+          "/api/v1/monitoring/(alerts|rules|silences|channels|series|metric-names).*")) {
+        // AlertsIT checks these against a running node.
+        continue;
+      }
       if (template.startsWith("/api/v1/blocks") || template.endsWith("/content")) {
         // These need stored content; see BlockResourceTest and FederatedWriteIT.
         continue;

@@ -1,0 +1,171 @@
+package io.kintsugi.alert;
+
+import io.kintsugi.alert.delivery.NotificationPlanner;
+import io.kintsugi.alert.delivery.NotificationPlanner.PlannedNotification;
+import io.kintsugi.alert.rule.Observations;
+import io.kintsugi.alert.rule.RuleEngine;
+import io.kintsugi.alert.store.AlertStore;
+import io.kintsugi.alert.store.AlertStore.Repositories;
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.alert.Alert;
+import io.kintsugi.contract.alert.AlertContract;
+import io.kintsugi.contract.alert.AlertRule;
+import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Evaluates all rules periodically, on the node that holds the lease.
+///
+/// One transaction stores the new alert states and the notifications that they cause. All state is
+/// read from the database each time, so a restart or failover continues where the last evaluation
+/// ended, and neither loses nor repeats a notification.
+final class AlertEvaluator {
+  private static final Logger LOG = LoggerFactory.getLogger(AlertEvaluator.class);
+  private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
+
+  private record Transition(List<Alert> before, List<Alert> after) {}
+
+  private final LeaseTerm term;
+  private final AlertStore store;
+  private final AlertConfig config;
+  private final Runnable onNotificationsQueued;
+  private final MetricsObserver metrics;
+  private boolean failing;
+
+  AlertEvaluator(
+      LeaseTerm term, AlertStore store, AlertConfig config, Runnable onNotificationsQueued) {
+    this.term = term;
+    this.store = store;
+    this.config = config;
+    this.onNotificationsQueued = onNotificationsQueued;
+    metrics = new MetricsObserver(term);
+  }
+
+  void start() {
+    term.after(config.evaluationInterval(), this::evaluate);
+    term.every(PURGE_INTERVAL, this::purge);
+  }
+
+  private void evaluate() {
+    long startNanos = term.nanos();
+    store
+        .inTransaction(db -> db.rules().load())
+        .compose(
+            rules -> metrics.observe(rules.values().stream().filter(AlertRule::enabled).toList()))
+        .compose(observations -> store.exclusively(db -> apply(db, observations)))
+        .onSuccess(transition -> {
+          failing = false;
+          announce(transition);
+          onNotificationsQueued.run();
+          LOG.debug(
+              "Alert rules evaluated elapsedMillis={}", (term.nanos() - startNanos) / 1_000_000);
+        })
+        .onFailure(cause -> {
+          if (!failing && term.isHeld()) {
+            LOG.warn("Failed to evaluate alert rules error={}", cause.toString());
+          }
+          failing = true;
+        })
+        .onComplete(_ -> term.after(config.evaluationInterval(), this::evaluate));
+  }
+
+  /// Reads the rules again, because they may have changed while the metrics were fetched.
+  private Future<Transition> apply(Repositories db, Observations observations) {
+    if (!term.isHeld()) {
+      return Future.failedFuture("The lease was lost");
+    }
+    var now = AlertIds.now(term);
+    var rules = db.rules().load();
+    var active = db.alerts().listActive();
+    var silences = db.silences().list(now);
+    // The environment's generator is confined to the event loop.
+    var random = new SplittableRandom(term.random().nextLong());
+    return Future.all(rules, active, silences)
+        .compose(_ ->
+            term.compute(() ->
+                new RuleEngine(
+                        List.copyOf(rules.result().values()),
+                        observations,
+                        silences.result(),
+                        now,
+                        () -> AlertIds.next(random))
+                    .evaluate(active.result())))
+        .compose(next ->
+            db.alerts()
+                .replace(active.result(), next)
+                .compose(_ -> queueNotifications(db, rules.result(), next, now))
+                .map(new Transition(active.result(), next)));
+  }
+
+  private Future<Void> queueNotifications(
+      Repositories db, Map<String, AlertRule> rules, List<Alert> evaluated, Instant now) {
+    var resolved = db.alerts().listUnreportedResolutions();
+    var channels = db.channels().describe();
+    var notified = db.outbox().loadNotified();
+    return Future.all(resolved, channels, notified)
+        .compose(_ -> {
+          var alerts = new ArrayList<>(resolved.result());
+          evaluated.stream()
+              .filter(alert -> alert.state() == AlertState.FIRING)
+              .forEach(alerts::add);
+          var planner =
+              new NotificationPlanner(
+                  rules, alerts, config.repeatInterval(), now, () -> AlertIds.next(term.random()));
+          return SequentialFutures.forEach(
+              channels.result(),
+              channel -> {
+                var name = channel.settings().name();
+                var planned =
+                    planner.plan(
+                        channel.settings(),
+                        notified.result().getOrDefault(name, Map.of()),
+                        channel.pending());
+                var reported = planned.stream().flatMap(entry -> entry.alerts().stream()).toList();
+                return db.outbox()
+                    .enqueue(planned.stream().map(PlannedNotification::notification).toList())
+                    .compose(_ -> db.outbox().markNotified(name, reported, now));
+              });
+        });
+  }
+
+  private void announce(Transition transition) {
+    var before = transition.before().stream().collect(Collectors.toMap(Alert::id, alert -> alert));
+    for (var alert : transition.after()) {
+      if (alert.state() == AlertState.PENDING) {
+        continue;
+      }
+      var previous = before.get(alert.id());
+      if (previous == null || previous.state() != alert.state()) {
+        LOG.info(
+            "Alert {} rule={} id={} labels={}",
+            alert.state().label(),
+            alert.rule(),
+            alert.id(),
+            alert.labels());
+        term.bus().publish(AlertContract.ALERT_CHANGED, alert);
+      } else if (previous.noData() != alert.noData()
+          || !Objects.equals(previous.silencedBy(), alert.silencedBy())
+          || !Objects.equals(previous.inhibitedBy(), alert.inhibitedBy())) {
+        term.bus().publish(AlertContract.ALERT_CHANGED, alert);
+      }
+    }
+  }
+
+  private void purge() {
+    store
+        .inTransaction(
+            db -> Future.all(db.alerts().purge(), db.silences().purge(), db.outbox().purge()))
+        .onFailure(
+            cause -> LOG.warn("Failed to purge the alert history error={}", cause.toString()));
+  }
+}

@@ -1,0 +1,82 @@
+package io.kintsugi.alert;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.alert.delivery.NotificationSender;
+import io.kintsugi.alert.rule.BuiltInRules;
+import io.kintsugi.alert.store.AlertStore;
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.alert.AlertRule;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.sql.FeatureDatabase;
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Starts alerting. Every node serves [AlertContract] and watches the database; the holder of the
+/// `alert` lease also evaluates the rules and delivers notifications.
+///
+/// The configuration supplies `postgresFile` or `postgres`, the cluster `keyFile` that encrypts
+/// channel secrets, and optionally the intervals of [AlertConfig].
+public final class AlertVerticle extends VerticleBase {
+  private static final int POOL_SIZE = 4;
+
+  private record StartupFiles(KeyRing keys, List<AlertRule> builtInRules) {}
+
+  private @Nullable FeatureDatabase database;
+  private @Nullable SingletonRunner evaluation;
+
+  @Override
+  public Future<?> start() {
+    var keyFile = config().getString("keyFile");
+    if (keyFile == null) {
+      return Future.failedFuture("alert: keyFile is not configured");
+    }
+    return vertx
+        .executeBlocking(() ->
+            new StartupFiles(
+                KeyRing.of(ClusterKey.parse(Files.readString(Path.of(keyFile)).strip())),
+                BuiltInRules.load()))
+        .map(files -> requireNonNull(files))
+        .compose(files ->
+            FeatureDatabase.open(vertx, config(), "alert", POOL_SIZE)
+                .compose(opened -> {
+                  database = opened;
+                  return start(new AlertStore(opened, files.builtInRules(), files.keys()));
+                }));
+  }
+
+  private Future<Void> start(AlertStore store) {
+    var env = VertxEnvironment.of(vertx, config());
+    var settings = AlertConfig.from(config());
+    var sender = new NotificationSender(vertx, env.clock());
+    new AlertRequestHandler(env, store).register();
+    new RuleRequestHandler(env, store).register();
+    new ChannelRequestHandler(env, store, sender).register();
+    var runner =
+        new SingletonRunner(
+            env,
+            "alert",
+            term -> {
+              var dispatcher = new OutboxDispatcher(term, store, sender);
+              new AlertEvaluator(term, store, settings, dispatcher::dispatch).start();
+              dispatcher.dispatch();
+              return Future.succeededFuture();
+            });
+    evaluation = runner;
+    var outages = new DatabaseOutageNotifier(env, store, sender, settings, runner::isActive);
+    return runner.start().onSuccess(_ -> outages.start()).compose(_ -> env.bus().registered());
+  }
+
+  @Override
+  public Future<?> stop() {
+    Future<Void> released = evaluation == null ? Future.succeededFuture() : evaluation.stop();
+    var opened = database;
+    return opened == null ? released : released.eventually(opened::close);
+  }
+}

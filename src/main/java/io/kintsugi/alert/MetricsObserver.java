@@ -1,0 +1,82 @@
+package io.kintsugi.alert;
+
+import io.kintsugi.alert.rule.Observations;
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.AggregateSeries;
+import io.kintsugi.contract.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.MetricsContract.SeriesValue;
+import io.kintsugi.contract.alert.AlertRule;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Fetches the values that a set of rules needs from the metrics verticle.
+final class MetricsObserver {
+  private static final Logger LOG = LoggerFactory.getLogger(MetricsObserver.class);
+
+  /// Bounds the size of a response and the time that it occupies the metrics event loop.
+  private static final int SELECTORS_PER_REQUEST = 25;
+
+  private static final long TIMEOUT_MILLIS = 10_000;
+
+  private final MessageBus bus;
+
+  MetricsObserver(RuntimeEnvironment env) {
+    bus = env.bus();
+  }
+
+  /// Fails if the metrics verticle does not respond.
+  Future<Observations> query(List<AlertRule> rules) {
+    var values = new HashMap<SeriesSelector, List<SeriesValue>>();
+    var resources = new HashMap<String, List<String>>();
+    var selectors = rules.stream().map(AlertRule::selector).distinct().toList();
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
+            batch ->
+                bus.request(
+                        MetricsContract.AGGREGATE_SERIES,
+                        new AggregateSeries(batch),
+                        TIMEOUT_MILLIS)
+                    .onSuccess(response -> {
+                      resources.putAll(response.resources());
+                      for (int i = 0; i < batch.size(); i++) {
+                        values.put(batch.get(i), response.values().get(i));
+                      }
+                    }))
+        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources)));
+  }
+
+  /// Like [#query], but turns a failure into the single observation that the metrics service is
+  /// down, which it cannot report itself.
+  Future<Observations> observe(List<AlertRule> rules) {
+    return query(rules)
+        .otherwise(cause -> {
+          LOG.debug("Metrics are unavailable to alert rules error={}", cause.getMessage());
+          var selectors = rules.stream().map(AlertRule::selector).toList();
+          var values = new HashMap<SeriesSelector, List<SeriesValue>>();
+          var labels = Map.of("service", "metrics");
+          selectors.stream()
+              .filter(selector -> selector.metric().equals("service_up"))
+              .filter(selector -> labels.entrySet().containsAll(selector.labels().entrySet()))
+              .forEach(
+                  selector -> values.put(selector, List.of(new SeriesValue(labels, 0, false))));
+          return addDatabaseUp(selectors, new Observations(values, Map.of()));
+        });
+  }
+
+  /// The rules were just read from the database, so it is up.
+  private static Observations addDatabaseUp(
+      List<SeriesSelector> selectors, Observations observations) {
+    selectors.stream()
+        .filter(selector -> selector.metric().equals("database_up"))
+        .forEach(selector ->
+            observations.values().put(selector, List.of(new SeriesValue(Map.of(), 1, false))));
+    return observations;
+  }
+}

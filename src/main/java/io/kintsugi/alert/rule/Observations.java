@@ -1,0 +1,21 @@
+package io.kintsugi.alert.rule;
+
+import io.kintsugi.contract.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.MetricsContract.SeriesValue;
+import java.util.List;
+import java.util.Map;
+
+/// The metric values of one evaluation. A selector without an entry has no data.
+///
+/// @param resources the existing values of resource labels; see [AggregatedSeries]
+public record Observations(
+    Map<SeriesSelector, List<SeriesValue>> values, Map<String, List<String>> resources) {
+
+  /// Returns whether the labels name a resource that is known not to exist any more.
+  boolean isRemoved(Map<String, String> labels) {
+    return resources.entrySet().stream()
+        .anyMatch(resource ->
+            labels.containsKey(resource.getKey())
+                && !resource.getValue().contains(labels.get(resource.getKey())));
+  }
+}

@@ -1,0 +1,276 @@
+package io.kintsugi.metrics;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.GcContract;
+import io.kintsugi.contract.HealContract;
+import io.kintsugi.contract.HealContract.ListHeals;
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.GetNode;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.ScanContract;
+import io.kintsugi.contract.ScanContract.ListScans;
+import io.kintsugi.contract.TreeMaintenanceContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.model.HealStatus;
+import io.kintsugi.contract.model.RunState;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond.
+///
+/// Ages derive from timestamps in the catalog, so that a restart does not resolve an alert.
+final class ConditionCollector {
+  private static final long TIMEOUT_MILLIS = 10_000;
+  private static final Duration HEAL_PROGRESS_WINDOW = Duration.ofMinutes(2);
+
+  /// The first poll reads far back to find the last deep scan; later polls only look for news.
+  private static final int INITIAL_TASKS = 1_000;
+
+  private static final int RECENT_TASKS = 20;
+
+  private static final Map<String, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus>>
+      STATUS_CALLS =
+          Map.of(
+              "scan", ScanContract.STATUS,
+              "heal", HealContract.STATUS,
+              "gc", GcContract.STATUS,
+              "journal", JournalContract.STATUS,
+              "federation", TreeMaintenanceContract.STATUS);
+
+  interface GaugeSink {
+    void accept(ConditionGauge gauge, Map<String, String> labels, double value);
+  }
+
+  private final RuntimeEnvironment env;
+  private final MetricsCollector collector;
+  private final Duration pollInterval;
+  private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
+  private Map<String, Boolean> services = Map.of();
+  private @Nullable List<OriginState> fileOrigins;
+  private @Nullable Map<String, Instant> bucketCreationTimes;
+
+  /// Null until the scan history has been read.
+  private @Nullable Instant lastDeepScan;
+
+  private double healsCompleted = Double.NaN;
+  private Instant lastHealProgress = Instant.EPOCH;
+
+  ConditionCollector(RuntimeEnvironment env, MetricsCollector collector, Duration pollInterval) {
+    this.env = env;
+    this.collector = collector;
+    this.pollInterval = pollInterval;
+  }
+
+  void start() {
+    poll(this::pollServices);
+    poll(this::pollScans);
+    poll(this::pollHealRequests);
+    poll(() ->
+        request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+            .onComplete(
+                result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
+    poll(() ->
+        request(CatalogContract.LIST_BUCKETS, new ListBuckets())
+            .onSuccess(list ->
+                bucketCreationTimes =
+                    list.buckets().stream()
+                        .collect(Collectors.toMap(Bucket::name, Bucket::created))));
+  }
+
+  private void poll(Supplier<Future<?>> source) {
+    source.get().onComplete(_ -> env.after(pollInterval, () -> poll(source)));
+  }
+
+  private <Q extends Record, A extends Record> Future<A> request(
+      RpcMethod<Q, A> method, Q request) {
+    return env.bus().request(method, request, TIMEOUT_MILLIS);
+  }
+
+  private Future<?> pollServices() {
+    var nodes = new ArrayList<NodeInfo>();
+    var requests =
+        Stream.concat(
+                Stream.of(MemberContract.GET_NODE),
+                env.bus().reachablePeers().stream().map(MemberContract.GET_NODE::onNode))
+            .map(call -> request(call, new GetNode()).onSuccess(nodes::add))
+            .toList();
+    return Future.all(requests)
+        .compose(_ -> checkServices(nodes))
+        .onComplete(result -> services = result.succeeded() ? result.result() : Map.of());
+  }
+
+  /// A service is down if it failed to deploy on any reachable node, or if its status says so.
+  private Future<Map<String, Boolean>> checkServices(List<NodeInfo> nodes) {
+    var up = new TreeMap<String, Boolean>();
+    nodes.stream()
+        .flatMap(node -> node.verticles().stream())
+        .forEach(verticle ->
+            up.merge(verticle.name(), verticle.state().equals("deployed"), Boolean::logicalAnd));
+    var checks = new ArrayList<Future<?>>();
+    for (var name : List.copyOf(up.keySet())) {
+      var call = STATUS_CALLS.get(name);
+      if (call != null) {
+        checks.add(
+            request(call, new SubsystemStatus.GetStatus())
+                .map(status -> status.status() != RunState.FAILED)
+                .otherwise(false)
+                .onSuccess(running -> up.merge(name, running, Boolean::logicalAnd)));
+      }
+    }
+    return Future.all(checks).map(up);
+  }
+
+  private Future<?> pollScans() {
+    int max = lastDeepScan == null ? INITIAL_TASKS : RECENT_TASKS;
+    return request(ScanContract.LIST_SCANS, new ListScans(null, null, max))
+        .onSuccess(list -> {
+          var deepScan = requireNonNullElse(lastDeepScan, Instant.EPOCH);
+          for (var scan : list.scans()) {
+            if (scan.status() == ScanState.FAILED) {
+              recordFailure("scan", scan.ended());
+            } else if (scan.mode() == ScanMode.DEEP && scan.complete()) {
+              deepScan = later(deepScan, scan.created());
+            }
+          }
+          lastDeepScan = deepScan;
+        });
+  }
+
+  private Future<?> pollHealRequests() {
+    return request(HealContract.LIST_HEALS, new ListHeals(HealStatus.FAILED, null, RECENT_TASKS))
+        .onSuccess(page -> page.requests().forEach(heal -> recordFailure("heal", heal.ended())));
+  }
+
+  private void recordFailure(String taskType, @Nullable Instant ended) {
+    if (ended != null) {
+      lastFailureByTaskType.merge(taskType, ended, ConditionCollector::later);
+    }
+  }
+
+  private static Instant later(Instant a, Instant b) {
+    return a.isAfter(b) ? a : b;
+  }
+
+  private List<OriginState> origins() {
+    var all = new ArrayList<>(collector.origins());
+    all.addAll(requireNonNullElse(fileOrigins, List.of()));
+    return all;
+  }
+
+  /// Returns the ids of the resources that exist, by label, for the sources that respond.
+  Map<String, List<String>> resources() {
+    var resources = new HashMap<String, List<String>>();
+    if (fileOrigins != null && collector.isKnown(MetricDefinition.ORIGINS)) {
+      resources.put("origin", origins().stream().map(OriginState::id).toList());
+    }
+    return resources;
+  }
+
+  void collect(GaugeSink sink) {
+    for (var origin : origins()) {
+      var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
+      sink.accept(ConditionGauge.ORIGIN_UP, labels, origin.online() ? 1 : 0);
+      if (origin.online() && origin.reportsCapacity()) {
+        double free = origin.freeBytes() / (double) origin.totalBytes();
+        sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
+      }
+    }
+    collectNodes(sink);
+    services.forEach(
+        (name, up) -> sink.accept(ConditionGauge.SERVICE_UP, Map.of("service", name), up ? 1 : 0));
+    lastFailureByTaskType.forEach((type, time) ->
+        sink.accept(
+            ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
+    collectHealProgress(sink);
+    var durability = collector.durability();
+    if (durability != null) {
+      sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
+      collectVerificationAge(durability, sink);
+    }
+  }
+
+  private String nodeOf(OriginState origin) {
+    return origin.node() == null ? env.node() : origin.node();
+  }
+
+  private void collectNodes(GaugeSink sink) {
+    var up = new TreeMap<String, Boolean>();
+    origins().forEach(origin -> up.put(nodeOf(origin), false));
+    env.bus().reachablePeers().forEach(node -> up.put(node, true));
+    up.put(env.node(), true);
+    up.forEach(
+        (node, alive) -> sink.accept(ConditionGauge.NODE_UP, Map.of("node", node), alive ? 1 : 0));
+  }
+
+  private void collectHealProgress(GaugeSink sink) {
+    double completed = collector.get(MetricDefinition.HEALS_COMPLETED);
+    if (Double.isNaN(completed)) {
+      return;
+    }
+    if (completed > healsCompleted) {
+      lastHealProgress = env.clock().instant();
+    }
+    healsCompleted = completed;
+    double queued =
+        collector.get(MetricDefinition.HEALS_DUE)
+            + collector.get(MetricDefinition.HEALS_WAITING)
+            + collector.get(MetricDefinition.HEALS_RUNNING);
+    boolean stalled = queued > 0 && ageSeconds(lastHealProgress) > HEAL_PROGRESS_WINDOW.toSeconds();
+    sink.accept(ConditionGauge.HEAL_STALLED, Map.of(), stalled ? 1 : 0);
+  }
+
+  private static double degradedObjects(DurabilityReport report) {
+    double degraded = 0;
+    for (var bucket : report.buckets()) {
+      for (var entry : bucket.objectsByRedundancy().entrySet()) {
+        if (Integer.parseInt(entry.getKey()) < bucket.layout().m()) {
+          degraded += entry.getValue();
+        }
+      }
+    }
+    return degraded;
+  }
+
+  /// Data that has never been verified is no older than its bucket or the last deep scan.
+  private void collectVerificationAge(DurabilityReport report, GaugeSink sink) {
+    if (bucketCreationTimes == null || lastDeepScan == null) {
+      return;
+    }
+    double oldestSeconds = 0;
+    for (var bucket : report.buckets()) {
+      if (bucket.objects() > 0) {
+        var created = bucketCreationTimes.getOrDefault(bucket.bucket(), report.computedAt());
+        var verified = requireNonNullElse(bucket.oldestVerified(), later(created, lastDeepScan));
+        oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
+      }
+    }
+    sink.accept(ConditionGauge.VERIFICATION_AGE_SECONDS, Map.of(), oldestSeconds);
+  }
+
+  private double ageSeconds(Instant time) {
+    return Math.max(0, env.clock().millis() - time.toEpochMilli()) / 1_000.0;
+  }
+}

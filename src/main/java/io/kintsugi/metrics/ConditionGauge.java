@@ -1,0 +1,29 @@
+package io.kintsugi.metrics;
+
+import java.util.Locale;
+
+/// The gauges behind the built-in alert rules.
+enum ConditionGauge {
+  ORIGIN_UP("1 if the origin responds and its marker is valid"),
+  ORIGIN_USED_RATIO("Used fraction of the origin's capacity"),
+  SERVICE_UP("1 if the service is deployed and has not failed"),
+  NODE_UP("1 if the node is alive"),
+  OBJECTS_DEGRADED("Objects that survive fewer losses than their bucket's layout should"),
+  HEAL_STALLED("1 if heal tasks are queued and none has completed for two minutes"),
+  TASK_FAILURE_AGE_SECONDS("Time since a scan or a heal request last failed"),
+  VERIFICATION_AGE_SECONDS("Time since the least recently verified data was read in full");
+
+  private final String help;
+
+  ConditionGauge(String help) {
+    this.help = help;
+  }
+
+  String help() {
+    return help;
+  }
+
+  String metricName() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}

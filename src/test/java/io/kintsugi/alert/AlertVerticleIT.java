@@ -1,0 +1,376 @@
+package io.kintsugi.alert;
+
+import static io.kintsugi.alert.AlertFixtures.channelChange;
+import static io.kintsugi.alert.AlertFixtures.manualAlert;
+import static io.kintsugi.alert.AlertFixtures.ruleChange;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.AggregateSeries;
+import io.kintsugi.contract.MetricsContract.AggregatedSeries;
+import io.kintsugi.contract.MetricsContract.MetricNames;
+import io.kintsugi.contract.MetricsContract.SeriesValue;
+import io.kintsugi.contract.alert.Alert;
+import io.kintsugi.contract.alert.AlertContract;
+import io.kintsugi.contract.alert.AlertContract.AlertAction;
+import io.kintsugi.contract.alert.AlertContract.AlertId;
+import io.kintsugi.contract.alert.AlertContract.ChannelInfo;
+import io.kintsugi.contract.alert.AlertContract.ChannelName;
+import io.kintsugi.contract.alert.AlertContract.ChannelTestResult;
+import io.kintsugi.contract.alert.AlertContract.CreateSilence;
+import io.kintsugi.contract.alert.AlertContract.ListAlerts;
+import io.kintsugi.contract.alert.AlertContract.SilenceId;
+import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.FaultyTcpProxy;
+import io.kintsugi.driver.FaultyTcpProxy.FaultMode;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.testing.FakeLeases;
+import io.kintsugi.testing.TestBusClient;
+import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Deploys the alert verticle alone, with PostgreSQL, fake metrics and real receivers (D1, D2, D7).
+@Timeout(180)
+class AlertVerticleIT {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final String FIRING = "firing: Origin disk-1 is down";
+  private static final String RESOLVED = "resolved: Origin disk-1 is down";
+
+  @TempDir private Path directory;
+
+  private final Vertx vertx = Vertx.vertx();
+  private final TestBusClient client = TestBusClient.deploy(vertx);
+  private final PgConnectionConfig database = TestPostgres.freshDatabase();
+  private final FaultyTcpProxy databaseLink = new FaultyTcpProxy(vertx, database.port());
+  private final WebhookReceiver webhook = new WebhookReceiver();
+  private final AtomicInteger evaluations = new AtomicInteger();
+  private final List<Alert> events = new CopyOnWriteArrayList<>();
+  private volatile double originUp = 1;
+  private volatile boolean metricsDown;
+  private String deployment = "";
+
+  @BeforeEach
+  void start() throws IOException {
+    Files.writeString(
+        directory.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
+    client.create(() -> {
+      var bus = client.env().bus();
+      new FakeLeases().register(bus);
+      bus.subscribe(AlertContract.ALERT_CHANGED, events::add);
+      bus.handle(MetricsContract.AGGREGATE_SERIES, this::aggregate);
+      bus.handle(
+          MetricsContract.LIST_METRIC_NAMES,
+          _ -> Future.succeededFuture(new MetricNames(List.of("origin_up"))));
+      return bus;
+    });
+    deployment = deploy("node-1");
+    updateRule("{'name':'OriginDown','forMillis':0,'resolveAfterMillis':0}");
+    addChannel(
+        "'name':'hook','type':'webhook','secret':'sesame','url':'"
+            + webhook.url()
+            + "/private-path'");
+  }
+
+  @AfterEach
+  void stop() {
+    vertx.close().await();
+    webhook.close();
+  }
+
+  private Future<AggregatedSeries> aggregate(AggregateSeries request) {
+    evaluations.incrementAndGet();
+    if (metricsDown) {
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "down"));
+    }
+    var series =
+        Map.of(
+            "origin_up", List.of(new SeriesValue(Map.of("origin", "disk-1"), originUp, false)),
+            "service_up", List.of(new SeriesValue(Map.of("service", "metrics"), 1, false)));
+    return Future.succeededFuture(
+        new AggregatedSeries(
+            request.selectors().stream()
+                .map(selector -> series.getOrDefault(selector.metric(), List.of()))
+                .toList(),
+            Map.of()));
+  }
+
+  private String deploy(String node) {
+    var address =
+        new PgConnectionConfig(
+            "127.0.0.1",
+            databaseLink.endpoint().getPort(),
+            database.database(),
+            database.user(),
+            database.password());
+    var config =
+        new JsonObject()
+            .put("node", node)
+            .put("postgres", address.revealUri())
+            .put("keyFile", directory.resolve("key").toString())
+            .put("evaluationMillis", 40);
+    return vertx
+        .deployVerticle(new AlertVerticle(), new DeploymentOptions().setConfig(config))
+        .await();
+  }
+
+  private void updateRule(String json) {
+    client.request(AlertContract.UPDATE_RULE, ruleChange(json));
+  }
+
+  private void addChannel(String fields) {
+    client.request(AlertContract.CREATE_CHANNEL, channelChange("{" + fields + "}"));
+  }
+
+  private ChannelInfo channel(String name) {
+    return client.request(AlertContract.GET_CHANNEL, new ChannelName(name));
+  }
+
+  private List<Alert> alerts(String filter) {
+    var request =
+        JsonCodec.decode(("{'limit':10," + filter + "}").replace('\'', '"'), ListAlerts.class);
+    return client.request(AlertContract.LIST_ALERTS, request).alerts();
+  }
+
+  /// Waits for several evaluations and the deliveries that they queued.
+  private void settle() {
+    int target = evaluations.get() + 6;
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> evaluations.get() >= target && channel("hook").pending() == 0);
+  }
+
+  @Test
+  void manualAlertsAreFilteredPagedAcknowledgedAndResolved() {
+    var first = client.request(AlertContract.CREATE_ALERT, manualAlert("<b>Jam</b>"));
+    assertThat(client.request(AlertContract.GET_ALERT, new AlertId(first.id()))).isEqualTo(first);
+    webhook.awaitAccepted("firing: <b>Jam</b>");
+    originUp = 0;
+    webhook.awaitAccepted("firing: <b>Jam</b>", FIRING);
+
+    client.request(AlertContract.ACKNOWLEDGE_ALERT, new AlertAction(first.id(), "ann"));
+    var acknowledged =
+        client.request(AlertContract.ACKNOWLEDGE_ALERT, new AlertAction(first.id(), "bob"));
+    assertThat(acknowledged.acknowledgedBy()).isEqualTo("ann");
+    for (var filter :
+        List.of(
+            "'source':'tape'",
+            "'acknowledged':true",
+            "'resourceType':'drive'",
+            "'resourceId':'st0'")) {
+      assertThat(alerts(filter)).as(filter).containsExactly(acknowledged);
+    }
+    assertThat(alerts("'severity':'info'")).isEmpty();
+    var page =
+        client.request(
+            AlertContract.LIST_ALERTS,
+            new ListAlerts(null, null, null, null, null, null, null, null, 1));
+    assertThat(page.alerts()).extracting(Alert::rule).containsExactly("OriginDown");
+    assertThat(alerts("'after':'" + page.nextAfter() + "'")).containsExactly(acknowledged);
+
+    assertThat(
+            client
+                .request(AlertContract.RESOLVE_ALERT, new AlertAction(first.id(), "bob"))
+                .resolvedBy())
+        .isEqualTo("bob");
+    webhook.awaitAccepted("firing: <b>Jam</b>", FIRING, "resolved: <b>Jam</b>");
+    assertThatThrownBy(() -> client.request(AlertContract.GET_ALERT, new AlertId("nonsense")))
+        .hasMessageContaining("No alert has the id");
+  }
+
+  @Test
+  void restartNeitherRepeatsNorResolvesAndMissingMetricsAreReported() {
+    updateRule("{'name':'SystemServiceDown','forMillis':0,'resolveAfterMillis':0}");
+    originUp = 0;
+    webhook.awaitAccepted(FIRING);
+    settle();
+    vertx.undeploy(deployment).await();
+    metricsDown = true;
+    deploy("node-2");
+    settle();
+    assertThat(alerts("'rule':'OriginDown'"))
+        .singleElement()
+        .matches(alert -> alert.state() == AlertState.FIRING && alert.noData());
+    metricsDown = false;
+    settle();
+    originUp = 1;
+    webhook.awaitAccepted(
+        FIRING, "firing: Service metrics is down", "resolved: Service metrics is down", RESOLVED);
+    assertThat(events)
+        .filteredOn(alert -> "OriginDown".equals(alert.rule()))
+        .extracting(Alert::state)
+        .startsWith(AlertState.FIRING)
+        .endsWith(AlertState.RESOLVED);
+  }
+
+  @Test
+  void outboxRetriesInOrderWithSameKeyAcrossRestart() {
+    webhook.status = 503;
+    originUp = 0;
+    await().atMost(TIMEOUT).until(() -> channel("hook").lastError() != null);
+    originUp = 1;
+    await().atMost(TIMEOUT).until(() -> channel("hook").pending() == 2);
+    assertThat(channel("hook").lastError()).contains("HTTP 503");
+    vertx.undeploy(deployment).await();
+    webhook.status = 200;
+    deploy("node-1");
+    webhook.awaitAccepted(FIRING, RESOLVED);
+    var keys =
+        webhook.requests.stream()
+            .map(request -> request.headers().getFirst("Idempotency-Key"))
+            .toList();
+    assertThat(keys).hasSizeGreaterThan(2);
+    assertThat(keys.subList(0, keys.size() - 1))
+        .containsOnly(keys.getFirst())
+        .doesNotContain(keys.getLast());
+  }
+
+  @Test
+  void rejectedNotificationDoesNotBlockLaterOnes() {
+    webhook.status = 400;
+    originUp = 0;
+    await().atMost(TIMEOUT).until(() -> channel("hook").failed() == 1);
+    webhook.status = 200;
+    originUp = 1;
+    webhook.awaitAccepted(RESOLVED);
+  }
+
+  /// The fake lease admits both nodes, as if one had not noticed that it lost the lease.
+  @Test
+  void twoEvaluatorsNotifyOnceAndSilenceOnlyDelays() {
+    deploy("node-2");
+    var silence =
+        client.request(
+            AlertContract.CREATE_SILENCE,
+            new CreateSilence(Map.of("origin", "disk-1"), null, 3_600_000, "swap", "ann"));
+    originUp = 0;
+    settle();
+    assertThat(alerts("'state':'firing'"))
+        .extracting(Alert::silencedBy)
+        .containsExactly(silence.id());
+    assertThat(webhook.requests).isEmpty();
+    client.request(AlertContract.DELETE_SILENCE, new SilenceId(silence.id()));
+    settle();
+    updateRule("{'name':'OriginDown','enabled':false}");
+    settle();
+    assertThat(webhook.accepted()).containsExactly(FIRING, RESOLVED);
+  }
+
+  @Test
+  void databaseOutageIsNotifiedWithoutDatabase() {
+    updateRule("{'name':'DatabaseDown','forMillis':0}");
+    settle();
+    databaseLink.setMode(FaultMode.RESET);
+    webhook.awaitAccepted("firing: The database is down");
+    assertThatThrownBy(() -> alerts("'state':'firing'")).hasMessageContaining("unavailable");
+    databaseLink.setMode(FaultMode.NONE);
+    webhook.awaitAccepted("firing: The database is down", "resolved: The database is down");
+    assertThat(alerts("'state':'resolved'"))
+        .extracting(Alert::rule)
+        .containsExactly("DatabaseDown");
+  }
+
+  @Test
+  void secretsAreEncryptedAndNeverReturned() throws Exception {
+    assertThat(JsonCodec.encodeToString(channel("hook")))
+        .contains(webhook.url())
+        .doesNotContain("sesame", "private-path");
+    try (var connection = database.connect();
+        var statement = connection.createStatement();
+        var rows = statement.executeQuery("SELECT c::text FROM alert.channel c")) {
+      assertThat(rows.next()).isTrue();
+      assertThat(rows.getString(1)).contains("hook").doesNotContain("sesame", "private-path");
+    }
+    vertx.undeploy(deployment).await();
+    Files.writeString(
+        directory.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
+    deploy("node-1");
+    assertThat(client.request(AlertContract.TEST_CHANNEL, new ChannelName("hook")).error())
+        .contains("another cluster key");
+  }
+
+  @Test
+  void alertmanagerForwardsAlertsInSameShapeAsWebhook() throws IOException {
+    try (var forwarded = new WebhookReceiver();
+        var alertmanager = ReceiverProcess.alertmanager(directory, forwarded.url())) {
+      addChannel(
+          "'name':'am','type':'alertmanager','url':'http://localhost:"
+              + alertmanager.port()
+              + "/'");
+      originUp = 0;
+      forwarded.awaitAccepted(FIRING);
+      originUp = 1;
+      forwarded.awaitAccepted(FIRING, RESOLVED);
+      webhook.awaitAccepted(FIRING, RESOLVED);
+
+      var expected = forwarded.requests.getFirst().json();
+      var actual = webhook.requests.getFirst().json();
+      assertThat(actual.fieldNames())
+          .containsAll(List.of("receiver", "groupKey", "externalURL"))
+          .isSubsetOf(expected.fieldNames());
+      for (var field :
+          List.of(
+              "version",
+              "status",
+              "groupLabels",
+              "commonLabels",
+              "commonAnnotations",
+              "truncatedAlerts")) {
+        assertThat(actual.getValue(field)).as(field).isEqualTo(expected.getValue(field));
+      }
+      assertThat(actual.getJsonArray("alerts").getJsonObject(0).fieldNames())
+          .isEqualTo(expected.getJsonArray("alerts").getJsonObject(0).fieldNames());
+      assertThat(client.request(AlertContract.TEST_CHANNEL, new ChannelName("am")))
+          .isEqualTo(new ChannelTestResult(true, null));
+    }
+  }
+
+  @Test
+  void mailNamesOriginAndActionAndIsNeverSentUnencryptedByDefault() throws IOException {
+    try (var smtp = ReceiverProcess.smtp(directory)) {
+      var server =
+          "'type':'email','from':'store@example.com','to':['ops@example.com'],'smtpHost':'127.0.0.1','smtpPort':"
+              + smtp.port();
+      addChannel("'name':'tls','enabled':false," + server);
+      assertThat(client.request(AlertContract.TEST_CHANNEL, new ChannelName("tls")).error())
+          .contains("STARTTLS");
+      addChannel("'name':'mail','smtpSecurity':'none'," + server);
+      originUp = 0;
+      await().atMost(TIMEOUT).until(() -> smtp.output().contains("END MESSAGE"));
+      assertThat(smtp.output())
+          .contains(
+              "Subject: [Kintsugi] CRITICAL: Origin disk-1 is down",
+              "To: ops@example.com",
+              "What to do: ",
+              "@kintsugi>")
+          .containsOnlyOnce("Message-ID:");
+      client.request(AlertContract.CREATE_ALERT, manualAlert("x\r\nBcc: evil@example.com"));
+      await()
+          .atMost(TIMEOUT)
+          .until(() ->
+              smtp.output().contains("Subject: [Kintsugi] CRITICAL: x  Bcc: evil@example.com"));
+    }
+  }
+}

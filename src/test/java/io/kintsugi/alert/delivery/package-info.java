@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.alert.delivery;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.alert;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.alert.rule;
+
+import org.jspecify.annotations.NullMarked;

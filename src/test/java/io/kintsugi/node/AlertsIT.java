@@ -1,0 +1,254 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.alert.WebhookReceiver;
+import io.kintsugi.cli.CliResult;
+import io.kintsugi.rest.OpenApiValidator;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Runs the alert drills on a node with real, small file systems, through the CLI and REST API (D1,
+/// D2, D6). Each drill must cause one notification and one resolution.
+@ExtendWith(NodeLogs.class)
+class AlertsIT {
+  private static final int DISKS = 3;
+  private static final long DISK_BYTES = 16 << 20;
+  private static final String BASE = "/api/v1/monitoring";
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  @TempDir private static Path data;
+  private static SmallDisks disks;
+  private static RunningNode node;
+  private static WebhookReceiver webhook;
+
+  @BeforeAll
+  static void startNode() throws Exception {
+    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var entries = verticles.getJsonObject("verticles");
+    entries
+        .getJsonObject("metrics")
+        .put("config", JsonObject.of("pollMillis", 200, "sampleMillis", 100));
+    entries.getJsonObject("alert").put("config", JsonObject.of("evaluationMillis", 100));
+    var file = Files.writeString(data.resolve("verticles.json"), verticles.encode());
+    webhook = new WebhookReceiver();
+    disks = SmallDisks.mount(data.resolve("origins"), DISKS, DISK_BYTES);
+    node = disks.startNode(data, DISKS, 256 << 10, "--verticles", file.toString());
+    cli("channels add hook --type webhook --endpoint " + webhook.url());
+    cli("buckets add drill --layout 2+1");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("drill", "object", NodeS3Client.randomBytes(1, 1_000_000));
+    }
+    node.rest().awaitFullRedundancy();
+  }
+
+  @AfterAll
+  static void stopNode() {
+    node.close();
+    disks.close();
+    webhook.close();
+  }
+
+  @BeforeEach
+  void forgetNotifications() {
+    webhook.requests.clear();
+  }
+
+  private static CliResult run(String command) {
+    return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
+  }
+
+  private static CliResult cli(String command) {
+    var result = run(command);
+    assertThat(result.code()).as("%s: %s", command, result).isZero();
+    return result;
+  }
+
+  private static void check(int disk) throws Exception {
+    node.rest().post("/api/v1/origins/disk-" + disk + "/check", "");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"85, warning", "97, critical"})
+  void fullDiskRaisesOneAlert(int percent, String severity) throws Exception {
+    var title = "Origin disk-2 is " + percent + "% full";
+    var filler = disks.hostPath(2).resolve("filler");
+    var fileSystem = disks.hostPath(2).toFile();
+    Files.write(
+        filler, new byte[(int) (fileSystem.getUsableSpace() - DISK_BYTES * (100 - percent) / 100)]);
+    check(2);
+    webhook.awaitAccepted("firing: " + title);
+    assertThat(cli("alerts list --source storage --resource disk-2").out())
+        .contains(title, severity);
+    Files.delete(filler);
+    check(2);
+    webhook.awaitAccepted("firing: " + title, "resolved: " + title);
+  }
+
+  @Test
+  void failedTaskRaisesOneAlert() throws Exception {
+    // The repair has nowhere to write while the only eligible disk is full.
+    cli("rules set StorageCapacityCritical --enabled false");
+    cli("rules set StorageCapacityWarning --enabled false");
+    var shard =
+        new NodeShardFiles(disks.hostPath(data))
+            .shards("drill", "object").stream()
+                .filter(path -> path.startsWith(disks.hostPath(3)))
+                .findFirst()
+                .orElseThrow();
+    Files.delete(shard);
+    disks.fill(3, 0);
+    check(3);
+    var heal =
+        node.rest()
+            .post(
+                "/admin/heal/request",
+                "{\"bucket\":\"drill\",\"object\":\"object\",\"max_retries\":0}");
+    assertThat(node.rest().awaitHeal(heal.path("heal_request_id").asText()).path("status").asText())
+        .isEqualTo("Failed");
+    webhook.awaitAccepted("firing: A heal task failed");
+
+    disks.free(3);
+    check(3);
+    // Shortens the look-back period instead of waiting an hour.
+    cli("rules set TaskFailure --below 1");
+    webhook.awaitAccepted("firing: A heal task failed", "resolved: A heal task failed");
+    await()
+        .atMost(TIMEOUT)
+        .until(() ->
+            cli("rules test StorageCapacityWarning --json").json().path("breaching").asInt() == 0);
+    cli("rules set StorageCapacityCritical --enabled true");
+    cli("rules set StorageCapacityWarning --enabled true");
+    node.rest().awaitFullRedundancy();
+  }
+
+  @Test
+  void pulledDiskRaisesOneAlertThatNamesIt() throws Exception {
+    cli("rules set OriginDown --for 0s --resolve-after 0s");
+    var marker = disks.hostPath(1).resolve("kintsugi-origin.json");
+    var hidden = Files.move(marker, marker.resolveSibling("hidden"));
+    check(1);
+    webhook.awaitAccepted("firing: Origin disk-1 is down");
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(cli("alerts list --state pending --rule RedundancyReduced").out())
+                .contains("pending, inhibited"));
+    var id = cli("alerts --json").json().at("/alerts/0/id").asText();
+    cli("alerts acknowledge " + id);
+    assertThat(cli("alerts show " + id).out()).contains("kintsugi origins replace disk-1");
+    assertThat(
+            node.rest()
+                .get(BASE + "/alerts?acknowledged=true&severity=CRITICAL")
+                .at("/alerts/0/acknowledged_by")
+                .asText())
+        .isNotEmpty();
+    Files.move(hidden, marker);
+    check(1);
+    webhook.awaitAccepted("firing: Origin disk-1 is down", "resolved: Origin disk-1 is down");
+  }
+
+  @Test
+  void userRuleAlertsOnAnyExportedMetric() {
+    var rule =
+        " Threads --metric jvm_threads_live_threads --aggregation max --window 30s --above 1 --title Busy";
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(
+            () -> assertThat(run("rules test" + rule).out()).contains("1 of 1 series would alert"));
+    cli("rules add" + rule);
+    webhook.awaitAccepted("firing: Busy");
+    assertThat(cli("rules").out()).contains("max(jvm_threads_live_threads, 30s) > 1");
+    cli("rules remove Threads");
+    webhook.awaitAccepted("firing: Busy", "resolved: Busy");
+  }
+
+  @Test
+  void refusesBadInput() {
+    assertThat(run("rules add X --metric colour --above 1").err())
+        .contains("metric 'colour' is unknown", "INVALID_REQUEST");
+    assertThat(
+            run("rules add X --metric objects_total --aggregation avg --window 900d --above 1")
+                .err())
+        .contains("window must be from 30s to 24h");
+    assertThat(run("rules remove OriginDown").err()).contains("Disable it instead", "CONFLICT");
+    assertThat(run("channels add x --type webhook --endpoint http://169.254.169.254/").err())
+        .contains("cloud metadata address");
+    assertThat(run("silences add a=b --duration 0s").err()).contains("duration must be");
+    assertThat(run("alerts show 1").err()).contains("NOT_FOUND");
+  }
+
+  @Test
+  void responsesConformToOpenApiDocument() throws Exception {
+    var openApi = new OpenApiValidator(new JsonObject(node.rest().text("/openapi.json")));
+    var silence =
+        call(openApi, "POST /silences", "", "{'matchers':{'alertname':'Manual'},'duration':'1h'}")
+            .getString("id");
+    var alert =
+        call(openApi, "POST /alerts", "", "{'title':'<script>','labels':{'a':'b'}}")
+            .getString("id");
+    var rule = "{'name':'R','metric':'origin_up','threshold':5}";
+    call(openApi, "POST /rules", "", rule);
+    call(openApi, "POST /rules/dry-run", "", rule);
+    call(openApi, "PATCH /rules/{name}", "R", "{'for':'5m'}");
+    call(
+        openApi,
+        "POST /channels",
+        "",
+        "{'name':'R','type':'email','enabled':false,'smtp_host':'127.0.0.1','smtp_port':1,'from':'a@b','to':['c@d']}");
+    call(openApi, "PATCH /channels/{name}", "R", "{'min_severity':'critical'}");
+    assertThat(call(openApi, "POST /channels/{name}/test", "R", "").getBoolean("delivered"))
+        .isFalse();
+    for (var path :
+        List.of(
+            "/alerts",
+            "/rules",
+            "/rules/{name}",
+            "/silences",
+            "/channels",
+            "/channels/{name}",
+            "/metric-names")) {
+      call(openApi, "GET " + path, "R", "");
+    }
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(
+                    call(openApi, "GET /series?metric=origin_up&labels=origin=disk-1", "", "")
+                        .getJsonArray("series"))
+                .hasSize(1));
+    for (var operation :
+        List.of("GET /alerts/{id}", "POST /alerts/{id}/acknowledge", "POST /alerts/{id}/resolve")) {
+      call(openApi, operation, alert, "");
+    }
+    call(openApi, "DELETE /rules/{name}", "R", "");
+    call(openApi, "DELETE /channels/{name}", "R", "");
+    call(openApi, "DELETE /silences/{id}", silence, "");
+    assertThat(webhook.requests).isEmpty();
+  }
+
+  /// Calls an operation, checks the response against its schema and returns its data.
+  private static JsonObject call(
+      OpenApiValidator openApi, String operation, String parameter, String body) throws Exception {
+    var parts = operation.split("[ ?]", -1);
+    int status = parts[0].equals("POST") && parts[1].lastIndexOf('/') == 0 ? 201 : 200;
+    var path = BASE + operation.substring(parts[0].length() + 1).replaceAll("\\{\\w+}", parameter);
+    var response =
+        new JsonObject(node.rest().expectError(parts[0], path, body.replace('\'', '"'), status));
+    openApi.assertConforms(parts[0], BASE + parts[1], status, response);
+    return response.getJsonObject("data");
+  }
+}
