@@ -10,4 +10,6 @@
   <!-- The SFTP and SMB drivers report connection errors as origin faults. -->
   <logger name="org.apache.sshd" level="error"/>
   <logger name="com.hierynomus" level="off"/>
+  <!-- The bridge logs a client's bad message or lost connection as a server error. -->
+  <logger name="io.vertx.ext.web.handler.sockjs" level="off"/>
 </configuration>

@@ -39,6 +39,27 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Heals"}}
 
+  /admin/heal/queue:
+    get:
+      operationId: getHealQueue
+      summary: Count the heal tasks by state
+      tags: [heal]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              queued: {type: integer, description: Tasks that are ready to run}
+              waiting: {type: integer, description: Tasks that wait for a retry}
+              running: {type: integer}
+              unrecoverable: {type: integer}
+              completed: {type: integer, description: Heals since the catalog was created}
+              failed: {type: integer, description: Failed attempts since the catalog was created}
+            required: [queued, waiting, running, unrecoverable, completed, failed]
+            additionalProperties: false
+
   /admin/heal/{id}/status:
     parameters:
       - name: id

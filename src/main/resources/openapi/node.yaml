@@ -68,18 +68,6 @@ paths:
           content:
             application/json: {schema: {type: object}}
 
-  /:
-    get:
-      operationId: getIndexPage
-      summary: Get the HTML index page
-      tags: [node]
-      x-permission: public
-      responses:
-        "200":
-          description: Success
-          content:
-            text/html: {schema: {type: string}}
-
   /docs:
     get:
       operationId: getApiViewer

@@ -27,6 +27,7 @@ x-includes:
   - metrics.yaml
   - alerts.yaml
   - buckets.yaml
+  - objects.yaml
   - origins.yaml
   - pool.yaml
   - gc.yaml
@@ -35,6 +36,7 @@ x-includes:
   - catalog.yaml
   - access.yaml
   - backup.yaml
+  - dashboard.yaml
   - node.yaml
 
 security:

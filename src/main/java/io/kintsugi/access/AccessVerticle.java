@@ -73,10 +73,17 @@ public final class AccessVerticle extends VerticleBase {
     var resolver =
         new CredentialResolver(credentials, issuer, initial, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
+    var sessions = new BrowserSessionCodec(keys, env.clock());
     return initial
         .load()
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
+          bus.handle(
+              AccessContract.OPEN_BROWSER_SESSION,
+              token -> Future.succeededFuture(sessions.issue(token)));
+          bus.handle(
+              AccessContract.FIND_BROWSER_SESSION,
+              session -> resolver.findToken(sessions.open(session.secret())));
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
           bus.handle(AccessContract.CREATE_USER, users::create);
           bus.handle(AccessContract.LIST_USERS, _ -> users.list());

@@ -10,10 +10,13 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Event-bus API of the heal service: on-demand heal requests, statistics and events.
@@ -47,6 +50,25 @@ public final class HealContract {
           "heal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
   public static final RpcMethod<GetHealStats, HealStats> GET_HEAL_STATS =
       new RpcMethod<>("heal.call.get-heal-stats.v1", GetHealStats.class, HealStats.class);
+
+  /// Checks the shards of a segment on their origins. Neither reports nor repairs damage.
+  public static final RpcMethod<InspectSegment, InspectedShards> INSPECT_SEGMENT =
+      new RpcMethod<>(
+          "heal.call.inspect-segment.v1", InspectSegment.class, InspectedShards.class, 20_000);
+
+  /// A segment to check.
+  ///
+  /// @param deep whether to verify every block, and not only headers and footers
+  public record InspectSegment(Segment segment, boolean deep) {}
+
+  /// One entry per shard location, by shard index. A shard that is being moved has two.
+  public record InspectedShards(List<InspectedShard> shards) {
+    public InspectedShards {
+      shards = List.copyOf(shards);
+    }
+  }
+
+  public record InspectedShard(int index, String originId, ShardStatus status, String detail) {}
 
   /// Published after the outcome of a heal attempt has been stored in the catalog.
   public record HealEnded(

@@ -1,8 +1,10 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.contract.HealContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.heal.repair.ShardInspector;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,7 @@ public final class HealVerticle extends VerticleBase {
     var newScheduler = new HealScheduler(env, KeyRing.of(key));
     scheduler = newScheduler;
     new HealRequestHandler(env, newScheduler).register();
+    env.bus().handle(HealContract.INSPECT_SEGMENT, new ShardInspector(env.bus())::inspect);
     newScheduler.start();
     return env.bus().registered();
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.rest;
 
+import static io.kintsugi.rest.support.RestRequest.BODY_LIMIT_KEY;
+
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -42,7 +44,6 @@ import org.slf4j.LoggerFactory;
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
-  private static final String BODY_LIMIT_KEY = "body.limit";
   private static final String REQUEST_ID = "X-Request-Id";
   private static final int BAD_REQUEST = 400;
   private static final int NOT_FOUND = 404;
@@ -281,11 +282,12 @@ final class RestRequestPipeline {
 
   private void send(RoutingContext context, RestResponse reply) {
     var response = context.response();
-    if (response.ended() || response.closed()) {
+    if (reply instanceof RestResponse.Upgraded || response.ended() || response.closed()) {
       return;
     }
     response.setStatusCode(reply.status());
     switch (reply) {
+      case RestResponse.Upgraded _ -> {}
       case RestResponse.Data(_, var data, var headers) -> {
         headers.forEach(response::putHeader);
         end(response, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());

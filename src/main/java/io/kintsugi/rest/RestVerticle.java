@@ -2,6 +2,7 @@ package io.kintsugi.rest;
 
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.events.EventGateway;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.resource.AccessResource;
@@ -17,11 +18,13 @@ import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
+import io.kintsugi.rest.resource.ObjectResource;
 import io.kintsugi.rest.resource.OriginRegistryResource;
 import io.kintsugi.rest.resource.OriginResource;
 import io.kintsugi.rest.resource.PolicyResource;
 import io.kintsugi.rest.resource.ScanResource;
 import io.kintsugi.rest.resource.SeriesResource;
+import io.kintsugi.rest.resource.SessionResource;
 import io.kintsugi.rest.resource.StaticPageResource;
 import io.kintsugi.rest.resource.SystemResource;
 import io.kintsugi.rest.resource.TreeContentResource;
@@ -50,7 +53,8 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves the REST API and publishes its port in the shared map `kintsugi.ports`.
+/// Serves the REST API and the dashboard, and publishes their port in the shared map
+/// `kintsugi.ports`.
 public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
   private static final int DEFAULT_PORT = 9_000;
@@ -66,8 +70,8 @@ public final class RestVerticle extends VerticleBase {
             .toList();
     return ApiContract.load(vertx)
         .compose(contract -> {
-          var pages = new StaticPageResource(vertx, contract, version);
-          return listen(env, hosts, contract, routes(env, version, pages));
+          var pages = new StaticPageResource(vertx, contract);
+          return listen(env, hosts, version, contract, routes(env, version, pages));
         })
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
@@ -85,6 +89,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new PolicyResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
+    routes.addAll(new ObjectResource(env).routes());
     routes.addAll(new TreeResource(env).routes());
     routes.addAll(new TreeMaintenanceResource(env).routes());
     routes.addAll(new TreeContentResource(env).routes());
@@ -105,14 +110,24 @@ public final class RestVerticle extends VerticleBase {
   }
 
   private Future<Integer> listen(
-      RuntimeEnvironment env, List<String> hosts, ApiContract contract, List<RestRoute> routes) {
+      RuntimeEnvironment env,
+      List<String> hosts,
+      String version,
+      ApiContract contract,
+      List<RestRoute> resources) {
     var authenticator = new TokenAuthenticator(vertx, env, config());
     var accessControl =
         new RestAccessControl(authenticator, new AuditRecorder(env, "rest"), contract.operations());
     var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"), accessControl);
+    var events = new EventGateway(vertx, env, authenticator, config());
+    var routes = new ArrayList<>(resources);
+    routes.addAll(new SessionResource(authenticator, version).routes());
+    routes.addAll(events.routes());
     var router = router(env, pipeline, contract, routes);
+    events.start(router);
+    DashboardAssets.mount(router);
     var options =
-        new HttpServerOptions()
+        EventGateway.configure(new HttpServerOptions())
             .setIdleTimeout(IDLE_SECONDS)
             .setHandle100ContinueAutomatically(true);
     return new HttpListeners(

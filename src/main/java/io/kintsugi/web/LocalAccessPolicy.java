@@ -94,6 +94,11 @@ public final class LocalAccessPolicy {
     }
   }
 
+  public static boolean hasLoopbackHost(HttpServerRequest request) {
+    var host = request.authority();
+    return host != null && isLoopbackName(host.host());
+  }
+
   private static boolean isLoopbackName(String name) {
     return LOOPBACK_NAMES.contains(normalizeHost(name));
   }

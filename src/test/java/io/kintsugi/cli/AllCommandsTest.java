@@ -40,7 +40,8 @@ class AllCommandsTest {
   /// Operations that serve data, probes, browsers or scrapers instead of administrators.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
-          "/|/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content");
+          "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
+              + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events");
 
   private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";
 

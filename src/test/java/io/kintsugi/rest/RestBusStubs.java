@@ -362,6 +362,8 @@ public final class RestBusStubs {
   }
 
   private void stubHeals() {
+    stub(
+        HealContract.GET_HEAL_STATS, _ -> new HealContract.HealStats(3, 2, 1, 0, 40, 1, 50, 9_000));
     stub(HealContract.REQUEST_HEAL, _ -> queued());
     stub(HealContract.GET_HEAL, _ -> healed());
     stub(HealContract.LIST_HEALS, _ -> new HealRequestPage(List.of(healed(), queued()), null));

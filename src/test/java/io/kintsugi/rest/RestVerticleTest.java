@@ -119,6 +119,31 @@ class RestVerticleTest extends RestFixture {
   }
 
   @Test
+  void servesDashboardAndEveryFileThatItNames() {
+    var page = client.get("/");
+    assertThat(page.header("content-security-policy"))
+        .contains("default-src 'none'", "script-src 'self'")
+        .doesNotContain("unsafe");
+    var links =
+        Pattern.compile("(?:src|href)=\"([^\"]+)\"")
+            .matcher(page.response().body())
+            .results()
+            .map(link -> link.group(1))
+            .toList();
+    assertThat(links)
+        .hasSizeGreaterThan(10)
+        .allSatisfy(link -> assertThat(client.get(link).status()).as(link).isEqualTo(200));
+    for (var path :
+        List.of(
+            "/ui/js/",
+            "/ui/none.js",
+            "/ui/..%2F..%2F..%2Flogback.xml",
+            "/ui/webjars/swagger-ui/5.35.1/index.html")) {
+      assertThat(client.get(path).status()).as(path).isEqualTo(404);
+    }
+  }
+
+  @Test
   void servesViewerFromOwnPort() {
     var links =
         Pattern.compile("(?:src|href)=\"((?!data:)[^\"]+)\"")
@@ -157,6 +182,11 @@ class RestVerticleTest extends RestFixture {
       }
       if (template.matches("/admin/(backup|restore)")) {
         // These need a database; see BackupIT.
+        continue;
+      }
+      if (template.matches(".*/(objects|shards|events)")
+          || operation.equals("POST /api/v1/session")) {
+        // See DashboardIT and EventGatewayTest.
         continue;
       }
       var path =

@@ -100,6 +100,11 @@ public final class HealCommand extends Subcommand {
     return printTable(data, table);
   }
 
+  @Command(mixinStandardHelpOptions = true, description = "Counts the heal tasks by state.")
+  int queue() {
+    return printFields(api().get("/admin/heal/queue"));
+  }
+
   @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")
   int cancel(@Parameters(paramLabel = "HEAL") String id) {
     return tasks().control(id, "cancel");

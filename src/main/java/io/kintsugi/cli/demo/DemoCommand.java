@@ -8,6 +8,7 @@ import io.kintsugi.cli.output.UnitFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -52,11 +53,25 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
   @Option(names = "--seed", description = "Random seed for the damage.")
   private @Nullable Long seed;
 
+  @Option(
+      names = "--ui",
+      description = "Runs slowly enough to watch in the dashboard, and keeps the node running.")
+  private boolean ui;
+
+  @Option(
+      names = "--pause",
+      paramLabel = "SECONDS",
+      description = "With --ui, the time to look at each step; default: 12.")
+  private int pauseSeconds = 12;
+
   /// The node's log is kept after a failure.
   private boolean failed;
 
   @Override
   public Integer call() {
+    if (pauseSeconds < 0) {
+      throw new CliException("USAGE", "--pause must not be negative");
+    }
     var sourceDirectory =
         source == null ? Path.of(System.getProperty("java.home"), "lib") : source.toAbsolutePath();
     var files = DemoSourceFile.listAll(sourceDirectory);
@@ -72,10 +87,18 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     long effectiveSeed = seed == null ? System.nanoTime() & SEED_MASK : seed;
     try {
       int code =
-          new DemoScenario(root().json() ? err() : out(), node, directory, files)
+          new DemoScenario(
+                  root().json() ? err() : out(),
+                  node,
+                  directory,
+                  files,
+                  Duration.ofSeconds(ui ? pauseSeconds : 0))
               .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
       var result = AdminApiClient.object().put("seed", effectiveSeed).put("objects", files.size());
       root().print(result.put("data_lost", code == KintsugiCli.EXIT_DATA_LOSS), () -> {});
+      if (ui) {
+        keepRunning(node);
+      }
       return code;
     } catch (CliException e) {
       failed = true;
@@ -83,6 +106,13 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
       err().println("kintsugi: the seed was " + effectiveSeed + ", the log is " + node.log());
       return KintsugiCli.EXIT_FAILED;
     }
+  }
+
+  /// Returns only if the node exits. Ctrl-C stops it through a shutdown hook.
+  private void keepRunning(DemoNode node) {
+    (root().json() ? err() : out())
+        .printf("%nThe dashboard stays available at %s. Press Ctrl-C to stop.%n", node.httpUrl());
+    node.awaitExit();
   }
 
   private Path createDataDirectory() {

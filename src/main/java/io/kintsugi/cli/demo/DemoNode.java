@@ -152,6 +152,10 @@ final class DemoNode implements AutoCloseable {
     return process.isAlive();
   }
 
+  void awaitExit() {
+    process.onExit().join();
+  }
+
   long pid() {
     return process.pid();
   }

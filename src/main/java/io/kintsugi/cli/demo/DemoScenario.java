@@ -36,13 +36,16 @@ final class DemoScenario {
   private final AdminApiClient api;
   private final CliS3Client s3;
   private final DamageInjector injector;
+  private final DemoPacer pacer;
   private final List<DemoSourceFile> files;
   private final long bytes;
   private final DemoReport report = new DemoReport();
   private final Map<String, String> sha256ByName = new HashMap<>();
 
-  DemoScenario(PrintStream out, DemoNode node, Path data, List<DemoSourceFile> files) {
+  DemoScenario(
+      PrintStream out, DemoNode node, Path data, List<DemoSourceFile> files, Duration pause) {
     this.out = out;
+    pacer = new DemoPacer(out, pause);
     this.node = node;
     this.files = files;
     api = new AdminApiClient(node.httpUrl());
@@ -58,13 +61,18 @@ final class DemoScenario {
         "source  %s: %d files, %s%n", sourceDirectory, files.size(), UnitFormat.bytes(bytes));
     out.printf("seed    %d%n", seed);
     report.addResult("objects", files.size() + ", " + UnitFormat.bytes(bytes));
+    pacer.throttle(api, bytes);
+    pacer.watch("Open the dashboard at " + node.httpUrl(), 2);
     store();
     var stored = awaitAllShards();
+    pacer.watch("Under Buckets, open an object to see its shard map", 1);
     setAutoHeal(false);
     var damage = injectDamage(stored, seed, unrecoverableCount);
     var lost = new TreeSet<>(damage.lost());
     scanAndCheckFindings(damage.damagedObjects(stored), DamagePlan.ambiguousObjects(stored), lost);
+    pacer.watch("The overview shows how much redundancy is left", 1);
     heal(lost);
+    pacer.watch("The overview shows the result of the heals", 1);
     verifyHealed(lost);
     readBack(lost);
     report.print(out);
@@ -192,6 +200,7 @@ final class DemoScenario {
     if (!blank.path("marker").asText().equals("blank") || blank.path("writable").asBoolean()) {
       throw failure("the wiped origin " + origin + " was not detected as blank");
     }
+    pacer.watch("The origin is down, and an alert will name it", DemoPacer.OUTAGE_PAUSES);
     var replaced = api.post(path + "/replace", null);
     printOrigin(replaced);
     if (!replaced.path("marker").asText().equals("ours")) {

@@ -32,6 +32,22 @@ public final class AccessContract {
       new RpcMethod<>(
           "access.call.find-token.v1", FindToken.class, Principal.class, LOOKUP_TIMEOUT_MILLIS);
 
+  /// Issues a browser session that stands for a token. The caller must have verified the token.
+  public static final RpcMethod<FindToken, BrowserSession> OPEN_BROWSER_SESSION =
+      new RpcMethod<>(
+          "access.call.open-browser-session.v1",
+          FindToken.class,
+          BrowserSession.class,
+          LOOKUP_TIMEOUT_MILLIS);
+
+  /// Like [#FIND_TOKEN] for the session's token. Also fails if the session has expired.
+  public static final RpcMethod<FindBrowserSession, Principal> FIND_BROWSER_SESSION =
+      new RpcMethod<>(
+          "access.call.find-browser-session.v1",
+          FindBrowserSession.class,
+          Principal.class,
+          LOOKUP_TIMEOUT_MILLIS);
+
   /// Fails with AUTH_ERROR for an unknown key. The caller checks the expiry.
   public static final RpcMethod<FindS3Key, S3Key> FIND_S3_KEY =
       new RpcMethod<>(
@@ -84,6 +100,20 @@ public final class AccessContract {
   ///
   /// @param sha256 the hash of the token in lower-case hexadecimal
   public record FindToken(String sha256) {}
+
+  public record BrowserSession(String secret, long lifetimeSeconds) {
+    @Override
+    public String toString() {
+      return "BrowserSession[lifetimeSeconds=" + lifetimeSeconds + "]";
+    }
+  }
+
+  public record FindBrowserSession(String secret) {
+    @Override
+    public String toString() {
+      return "FindBrowserSession[]";
+    }
+  }
 
   public record FindS3Key(String accessKey) {}
 

@@ -45,6 +45,7 @@ public final class HealResource {
     return List.of(
         RestRoute.post("/admin/heal/request", this::submit),
         RestRoute.get("/admin/heal", this::list),
+        RestRoute.get("/admin/heal/queue", _ -> queue()),
         RestRoute.get("/admin/heal/{id}/status", handlerById(HealContract.GET_HEAL)),
         RestRoute.post("/admin/heal/{id}/cancel", handlerById(HealContract.CANCEL_HEAL)));
   }
@@ -104,6 +105,22 @@ public final class HealResource {
                           tasks.automatic().stream().map(HealResource::toJson).toList())
                       .put("next_after", requests.nextAfter()));
             }));
+  }
+
+  private Future<RestResponse> queue() {
+    return env.bus()
+        .request(HealContract.GET_HEAL_STATS, new HealContract.GetHealStats())
+        .map(stats -> RestResponse.data(toJson(stats)));
+  }
+
+  public static JsonObject toJson(HealContract.HealStats stats) {
+    return new JsonObject()
+        .put("queued", stats.queued())
+        .put("waiting", stats.waiting())
+        .put("running", stats.running())
+        .put("unrecoverable", stats.unrecoverable())
+        .put("completed", stats.completed())
+        .put("failed", stats.failed());
   }
 
   /// Tasks appear only on the first page.

@@ -8,7 +8,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.List;
 
-/// Serves the index page, the OpenAPI document and Swagger UI as its viewer.
+/// Serves the OpenAPI document and Swagger UI as its viewer.
 public final class StaticPageResource {
   private static final String HTML = "text/html; charset=utf-8";
 
@@ -35,17 +35,14 @@ public final class StaticPageResource {
 
   private final Vertx vertx;
   private final ApiContract contract;
-  private final String version;
 
-  public StaticPageResource(Vertx vertx, ApiContract contract, String version) {
+  public StaticPageResource(Vertx vertx, ApiContract contract) {
     this.vertx = vertx;
     this.contract = contract;
-    this.version = version;
   }
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/", _ -> indexPage()),
         RestRoute.get(
             "/openapi.json",
             _ ->
@@ -63,28 +60,5 @@ public final class StaticPageResource {
         .fileSystem()
         .readFile(VIEWER_FILES + file)
         .map(content -> RestResponse.text(type + "; charset=utf-8", content.toString()));
-  }
-
-  private Future<RestResponse> indexPage() {
-    var page =
-        """
-        <!doctype html>
-        <html lang="en">
-        <meta charset="utf-8">
-        <title>Kintsugi</title>
-        <h1>Kintsugi %s</h1>
-        <p>Self-healing object storage. This port serves its REST interface.</p>
-        <ul>
-        <li><a href="/status/health">Health</a></li>
-        <li><a href="/api/v1/durability">Durability</a></li>
-        <li><a href="/api/v1/origins">Origins</a></li>
-        <li><a href="/admin/scan">Scans</a> and <a href="/admin/heal">heals</a></li>
-        <li><a href="/metrics/prometheus">Metrics</a></li>
-        <li><a href="/docs">API reference</a> and its <a href="/openapi.json">OpenAPI document</a></li>
-        </ul>
-        </html>
-        """
-            .formatted(version);
-    return Future.succeededFuture(RestResponse.text(HTML, page));
   }
 }

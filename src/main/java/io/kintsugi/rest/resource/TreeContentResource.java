@@ -1,5 +1,8 @@
 package io.kintsugi.rest.resource;
 
+import static io.kintsugi.rest.resource.ContentRequests.condition;
+import static io.kintsugi.rest.resource.ContentRequests.requireKey;
+
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FindEntry;
@@ -12,9 +15,7 @@ import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.ByteRange;
-import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -35,8 +36,6 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to download, upload and delete files in federated buckets, and to list changes
 /// that have not reached every origin.
 public final class TreeContentResource {
-  private static final List<String> DIGEST_HEADERS =
-      List.of("Content-MD5", "Content-Digest", "Repr-Digest");
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
   private static final int PARTIAL_CONTENT = 206;
 
@@ -52,12 +51,6 @@ public final class TreeContentResource {
         RestRoute.put("/api/v1/trees/{name}/content", this::put).withStreamingBody(),
         RestRoute.delete("/api/v1/trees/{name}/content", this::delete).withStreamingBody(),
         RestRoute.get("/api/v1/trees/{name}/pending", this::pending));
-  }
-
-  private static String requireKey(RestRequest httpRequest) {
-    var key = httpRequest.query(query -> query.requiredText("key"));
-    httpRequest.addLogContext("object", key);
-    return key;
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -136,30 +129,13 @@ public final class TreeContentResource {
   private Future<RestResponse> put(RestRequest httpRequest) {
     var name = httpRequest.bucket();
     var key = requireKey(httpRequest);
-    for (var digest : DIGEST_HEADERS) {
-      if (httpRequest.header(digest) != null) {
-        throw KintsugiException.of(
-            FailureCode.INVALID_REQUEST,
-            digest + " is not supported here; upload through S3 to verify checksums",
-            FailureReason.DETAIL_NAME,
-            digest);
-      }
-    }
-    var request = httpRequest.bodyStream();
-    long size = parseContentLength(httpRequest.header("Content-Length"));
-    var sink = env.streams().offer();
+    var condition = condition(httpRequest);
     var stored =
-        env.bus()
-            .requestWithBody(
-                sink,
-                TreeWriteContract.PUT_ENTRY,
-                new PutEntry(name, key, size, condition(httpRequest), sink.offer()));
-    request
-        .pipe()
-        .endOnFailure(false)
-        .to(sink)
-        .onFailure(cause ->
-            sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
+        ContentRequests.upload(
+            env,
+            httpRequest,
+            TreeWriteContract.PUT_ENTRY,
+            (size, body) -> new PutEntry(name, key, size, condition, body));
     return stored.map(result -> {
       var body =
           TreeResource.toJson(result.entry())
@@ -170,31 +146,6 @@ public final class TreeContentResource {
           body,
           Map.of("ETag", '"' + result.entry().etag() + '"'));
     });
-  }
-
-  private static long parseContentLength(@Nullable String header) {
-    if (header == null || !header.matches("\\d{1,18}")) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "A valid Content-Length header is required",
-          FailureReason.CONTENT_LENGTH);
-    }
-    return Long.parseLong(header);
-  }
-
-  private static WritePrecondition condition(RestRequest httpRequest) {
-    return new WritePrecondition(
-        unquote(httpRequest.header("If-Match")), unquote(httpRequest.header("If-None-Match")));
-  }
-
-  private static @Nullable String unquote(@Nullable String header) {
-    if (header == null) {
-      return null;
-    }
-    var text = header.strip();
-    return text.length() >= 2 && text.startsWith("\"") && text.endsWith("\"")
-        ? text.substring(1, text.length() - 1)
-        : text;
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {

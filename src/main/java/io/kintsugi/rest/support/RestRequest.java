@@ -20,6 +20,9 @@ public final class RestRequest {
   /// The key under which the routing context holds the authenticated caller.
   public static final String PRINCIPAL_KEY = "principal";
 
+  /// The key under which the routing context holds the body limit, for the error message.
+  public static final String BODY_LIMIT_KEY = "body.limit";
+
   private final RoutingContext context;
   private final JsonObject path;
   private final JsonObject query;
@@ -92,6 +95,11 @@ public final class RestRequest {
   private static Buffer bytes(RoutingContext context) {
     var buffer = context.body().buffer();
     return buffer == null ? Buffer.buffer() : buffer;
+  }
+
+  /// Returns the underlying request, for cookies and WebSockets.
+  public HttpServerRequest http() {
+    return context.request();
   }
 
   /// Returns the paused body stream. Must be called before the handler yields to the event loop.

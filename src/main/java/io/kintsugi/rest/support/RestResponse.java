@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The result of a route handler, by kind of body.
 public sealed interface RestResponse {
+  int SWITCHING_PROTOCOLS = 101;
   int OK = 200;
   int CREATED = 201;
   int UNAVAILABLE = 503;
@@ -39,6 +40,14 @@ public sealed interface RestResponse {
       implements RestResponse {
     public Stream {
       headers = Map.copyOf(headers);
+    }
+  }
+
+  /// The handler has turned the connection into a WebSocket, so nothing is left to send.
+  record Upgraded() implements RestResponse {
+    @Override
+    public int status() {
+      return SWITCHING_PROTOCOLS;
     }
   }
 

@@ -1,7 +1,11 @@
 package io.kintsugi.web.auth;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.BrowserSession;
+import io.kintsugi.contract.access.AccessContract.FindBrowserSession;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -16,6 +20,7 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Authenticates bearer tokens and applies their rate limits, for REST, gRPC and the dashboard.
@@ -30,6 +35,7 @@ public final class TokenAuthenticator {
   private final RuntimeEnvironment env;
   private final boolean trustsLoopback;
   private final CredentialCache<Principal> tokens;
+  private final CredentialCache<Principal> sessions;
   private final TokenRateLimiter rateLimiter;
   private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
 
@@ -43,6 +49,12 @@ public final class TokenAuthenticator {
     tokens =
         CredentialCache.create(
             env, sha256 -> env.bus().request(AccessContract.FIND_TOKEN, new FindToken(sha256)));
+    sessions =
+        CredentialCache.create(
+            env,
+            secret ->
+                env.bus()
+                    .request(AccessContract.FIND_BROWSER_SESSION, new FindBrowserSession(secret)));
     rateLimiter =
         vertx
             .sharedData()
@@ -59,20 +71,50 @@ public final class TokenAuthenticator {
     }
   }
 
-  /// Authenticates an HTTP request. Fails like [#authenticateToken], or with FORBIDDEN if a request
-  /// that relies on loopback trust has a foreign Host or Origin.
+  /// Authenticates an HTTP request by its token or, without one, its session cookie. Fails like
+  /// [#authenticateToken], or with FORBIDDEN if a request that relies on a cookie or on loopback
+  /// trust comes from a foreign page.
   public Future<Principal> authenticate(HttpServerRequest request) {
+    return credentialOf(request).get();
+  }
+
+  /// Captures the credential of a request, so that a long-lived connection can authenticate again.
+  public Supplier<Future<Principal>> credentialOf(HttpServerRequest request) {
     var authorization = request.getHeader(HttpHeaders.AUTHORIZATION);
+    if (authorization != null) {
+      return () -> authenticate(authorization, false);
+    }
+    var session = SessionCookie.read(request);
     boolean local = trustsLoopback && LocalAccessPolicy.isLocal(request);
-    if (authorization == null && local) {
-      try {
+    try {
+      if (local && (session == null || LocalAccessPolicy.hasLoopbackHost(request))) {
         LocalAccessPolicy.requireLocalHostAndOrigin(
             request.authority(), request.getHeader(HttpHeaders.ORIGIN));
-      } catch (KintsugiException failure) {
-        return Future.failedFuture(failure);
+        return () -> authenticate(null, true);
       }
+      if (session == null) {
+        return () -> authenticate(null, false);
+      }
+      SameOriginPolicy.requireForCookie(request);
+      return () -> sessions.get(session).map(this::requireUnexpired);
+    } catch (KintsugiException failure) {
+      return () -> Future.failedFuture(failure);
     }
-    return authenticate(authorization, local);
+  }
+
+  /// Issues a browser session for the token in an Authorization header. A session cannot be used to
+  /// obtain another, which would extend its life.
+  public Future<BrowserSession> openSession(@Nullable String authorization) {
+    return authenticate(authorization, false)
+        .compose(_ -> {
+          var sha256 = Digests.sha256Hex(tokenOf(requireNonNull(authorization)));
+          return env.bus().request(AccessContract.OPEN_BROWSER_SESSION, new FindToken(sha256));
+        });
+  }
+
+  /// Returns whether the caller was trusted without a credential, in development mode.
+  public static boolean isLoopbackAdministrator(Principal principal) {
+    return principal.equals(LOOPBACK_ADMIN);
   }
 
   /// Authenticates the value of an Authorization header. Fails like [#authenticateToken].
@@ -89,21 +131,25 @@ public final class TokenAuthenticator {
               FailureCode.AUTH_ERROR,
               "This call requires a token. Add the header Authorization: Bearer <token>"));
     }
-    return authenticateToken(authorization.substring(SCHEME.length()).strip());
+    return authenticateToken(tokenOf(authorization));
+  }
+
+  private static String tokenOf(String authorization) {
+    return authorization.substring(SCHEME.length()).strip();
   }
 
   /// Fails with AUTH_ERROR if the token is unknown, revoked or expired, and with UNAVAILABLE or
   /// TIMEOUT if it cannot be verified.
   public Future<Principal> authenticateToken(String token) {
-    return tokens
-        .get(Digests.sha256Hex(token))
-        .map(principal -> {
-          if (principal.hasExpiredAt(env.clock().instant())) {
-            throw KintsugiException.of(
-                FailureCode.AUTH_ERROR, "The token expired at " + principal.expires());
-          }
-          return principal;
-        });
+    return tokens.get(Digests.sha256Hex(token)).map(this::requireUnexpired);
+  }
+
+  private Principal requireUnexpired(Principal principal) {
+    if (principal.hasExpiredAt(env.clock().instant())) {
+      throw KintsugiException.of(
+          FailureCode.AUTH_ERROR, "The token expired at " + principal.expires());
+    }
+    return principal;
   }
 
   /// Counts a call against the token's rate limit and checks its permission. Throws

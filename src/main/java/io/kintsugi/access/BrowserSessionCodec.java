@@ -1,0 +1,53 @@
+package io.kintsugi.access;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.contract.access.AccessContract.BrowserSession;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.format.SecretCipher;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+
+/// Issues and opens browser sessions. A session is the hash of a token and an expiry time,
+/// encrypted with the cluster key. It needs no storage, so it works on every node and after a
+/// restart. It does not contain the token, and it ends when the token is revoked.
+final class BrowserSessionCodec {
+  static final Duration LIFETIME = Duration.ofHours(12);
+  private static final String PURPOSE = "browser-session";
+
+  record Content(String tokenSha256, Instant expires) {}
+
+  private final KeyRing keys;
+  private final InstantSource clock;
+
+  BrowserSessionCodec(KeyRing keys, InstantSource clock) {
+    this.keys = keys;
+    this.clock = clock;
+  }
+
+  BrowserSession issue(FindToken token) {
+    var content = JsonCodec.encode(new Content(token.sha256(), clock.instant().plus(LIFETIME)));
+    return new BrowserSession(SecretCipher.wrap(keys, PURPOSE, content), LIFETIME.toSeconds());
+  }
+
+  /// Returns the session's token. Throws AUTH_ERROR if the session is forged or has expired.
+  FindToken open(String secret) {
+    Content content;
+    try {
+      var json = new String(SecretCipher.unwrap(keys, PURPOSE, secret), UTF_8);
+      content = JsonCodec.decode(json, Content.class);
+    } catch (IllegalArgumentException e) {
+      throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session is not valid. Sign in again.")
+          .withCause(e);
+    }
+    if (!clock.instant().isBefore(content.expires())) {
+      throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session has expired. Sign in again.");
+    }
+    return new FindToken(content.tokenSha256());
+  }
+}

@@ -1,0 +1,114 @@
+package io.kintsugi.rest.events;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.auth.AccessPolicy;
+import io.kintsugi.web.auth.SameOriginPolicy;
+import io.kintsugi.web.auth.TokenAuthenticator;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpServerOptions;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.json.JsonObject;
+import io.vertx.ext.web.Router;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+
+/// Admits event clients and connects them to the event sources.
+///
+/// Configuration, under `events`:
+/// - `pingMillis`: the WebSocket ping interval (30,000); a client is stale after two intervals
+/// - `maxClients`: the limit per verticle instance (2,000)
+public final class EventGateway {
+  /// Clients send only pings and subscriptions.
+  static final int MAX_MESSAGE_BYTES = 16 * 1024;
+
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final long DEFAULT_PING_MILLIS = 30_000;
+  private static final int DEFAULT_MAX_CLIENTS = 2_000;
+
+  private final RuntimeEnvironment env;
+  private final TokenAuthenticator authenticator;
+  private final int maxClients;
+  private final WebSocketEventEndpoint webSockets;
+  private final SockJsEventBridge bridge;
+
+  public EventGateway(
+      Vertx vertx, RuntimeEnvironment env, TokenAuthenticator authenticator, JsonObject config) {
+    this.env = env;
+    this.authenticator = authenticator;
+    var settings = config.getJsonObject("events", new JsonObject());
+    var pingInterval = Duration.ofMillis(settings.getLong("pingMillis", DEFAULT_PING_MILLIS));
+    maxClients = settings.getInteger("maxClients", DEFAULT_MAX_CLIENTS);
+    webSockets = new WebSocketEventEndpoint(env, pingInterval, this::admit);
+    bridge = new SockJsEventBridge(vertx, authenticator, pingInterval, this::admit);
+  }
+
+  /// Limits incoming messages. Compression is off because it needs a large buffer per client.
+  public static HttpServerOptions configure(HttpServerOptions options) {
+    return options
+        .setMaxWebSocketFrameSize(MAX_MESSAGE_BYTES)
+        .setMaxWebSocketMessageSize(MAX_MESSAGE_BYTES)
+        .setPerFrameWebSocketCompressionSupported(false)
+        .setPerMessageWebSocketCompressionSupported(false);
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/monitoring/events", webSockets::upgrade).withStreamingBody());
+  }
+
+  /// Mounts the bridge and subscribes to the event sources.
+  public void start(Router router) {
+    bridge.mount(router);
+    var publisher = new UiEventPublisher(env, this::deliver);
+    new UiEventRelay(env.bus(), publisher).start();
+    var progress = new TaskProgressPoller(env.bus(), publisher);
+    env.every(
+        CHECK_INTERVAL,
+        () -> {
+          if (clientCount() > 0) {
+            webSockets.checkClients();
+            bridge.checkClients();
+            progress.poll();
+          }
+        });
+  }
+
+  private void deliver(UiEventType type, JsonObject event) {
+    webSockets.deliver(event);
+    bridge.deliver(type, event);
+  }
+
+  private int clientCount() {
+    return webSockets.clientCount() + bridge.clientCount();
+  }
+
+  /// Decides whether a request may open an event connection.
+  interface Admission {
+    /// Throws FORBIDDEN for a cross-site request and UNAVAILABLE if there are too many clients.
+    ///
+    /// @return a check that fails once the request's credential no longer permits events
+    Supplier<Future<?>> admit(HttpServerRequest request);
+  }
+
+  private Supplier<Future<?>> admit(HttpServerRequest request) {
+    SameOriginPolicy.require(request);
+    if (clientCount() >= maxClients) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE, "This node already serves " + maxClients + " event clients");
+    }
+    var credential = authenticator.credentialOf(request);
+    return () ->
+        credential
+            .get()
+            .map(principal -> {
+              AccessPolicy.require(principal, Permission.MONITORING_READ);
+              return principal;
+            });
+  }
+}

@@ -1,0 +1,235 @@
+package io.kintsugi.rest.resource;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.contract.HealContract;
+import io.kintsugi.contract.HealContract.InspectSegment;
+import io.kintsugi.contract.HealContract.InspectedShard;
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.ObjectContract.GetObject;
+import io.kintsugi.contract.ObjectContract.PutObject;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.net.URLEncoder;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+
+/// REST endpoints to list, download, upload and delete the current version of objects, and to show
+/// the state of their shards.
+public final class ObjectResource {
+  private static final String CONTENT = "/api/v1/buckets/{name}/content";
+  private static final int MAX_KEY_BYTES = 1_024;
+  private static final int SEGMENTS_PER_PAGE = 8;
+
+  /// The shard map reads objects up to this size completely, and otherwise headers and footers.
+  private static final long DEEP_CHECK_MAX_BYTES = 32_000_000;
+
+  private final RuntimeEnvironment env;
+
+  public ObjectResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/buckets/{name}/objects", this::list),
+        RestRoute.get("/api/v1/buckets/{name}/shards", this::shardMap),
+        RestRoute.get(CONTENT, this::download),
+        RestRoute.put(CONTENT, this::upload).withStreamingBody(),
+        RestRoute.delete(CONTENT, this::delete));
+  }
+
+  private static String requireKey(RestRequest httpRequest) {
+    var key = ContentRequests.requireKey(httpRequest);
+    if (key.getBytes(UTF_8).length > MAX_KEY_BYTES || key.indexOf('\0') >= 0) {
+      var problem = "must have at most " + MAX_KEY_BYTES + " bytes and no NUL character";
+      throw KintsugiException.of(FailureCode.VALIDATION_ERROR, "key " + problem, "key", problem);
+    }
+    return key;
+  }
+
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    var bucket = httpRequest.bucket();
+    var request =
+        httpRequest.query(query ->
+            new ListObjects(
+                bucket,
+                Objects.requireNonNullElse(query.text("prefix"), ""),
+                query.text("delimiter"),
+                query.text("after"),
+                query.requiredInt("limit")));
+    return env.bus()
+        .request(CatalogContract.LIST_OBJECTS, request)
+        .map(page -> {
+          var objects =
+              page.objects().stream()
+                  .map(object ->
+                      toJson(object.key(), object.sizeBytes(), object.etag(), object.created()))
+                  .toList();
+          return RestResponse.data(
+              new JsonObject()
+                  .put("objects", objects)
+                  .put("common_prefixes", page.commonPrefixes())
+                  .put("next", page.nextAfter()));
+        });
+  }
+
+  private static JsonObject toJson(String key, long sizeBytes, String etag, Instant modified) {
+    return new JsonObject()
+        .put("key", key)
+        .put("size", sizeBytes)
+        .put("etag", etag)
+        .put("modified", ResponseEnvelope.time(modified));
+  }
+
+  private static JsonObject toJson(String key, ObjectInfo info) {
+    return toJson(key, info.sizeBytes(), info.etag(), info.created());
+  }
+
+  private Future<RestResponse> download(RestRequest httpRequest) {
+    var bucket = httpRequest.bucket();
+    var key = requireKey(httpRequest);
+    if (httpRequest.isHead()) {
+      return env.bus()
+          .request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket, key, null))
+          .map(head -> new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info())));
+    }
+    var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+    bytes.pause();
+    return env.bus()
+        .request(
+            ObjectContract.GET_OBJECT,
+            new GetObject(bucket, key, null, ByteRange.ALL, bytes.ticket()))
+        .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
+        .map(
+            opened -> new RestResponse.Stream(RestResponse.OK, bytes, headers(key, opened.info())));
+  }
+
+  /// The stored content type and headers are not used. Content that a browser rendered here would
+  /// run with the viewer's session.
+  private static Map<String, String> headers(String key, ObjectInfo info) {
+    var fileName =
+        URLEncoder.encode(key.substring(key.lastIndexOf('/') + 1), UTF_8)
+            .replace("+", "%20")
+            .replace("*", "%2A");
+    return Map.of(
+        "Content-Length",
+        Long.toString(info.sizeBytes()),
+        "ETag",
+        '"' + info.etag() + '"',
+        "Content-Disposition",
+        "attachment; filename*=UTF-8''" + fileName,
+        "Content-Security-Policy",
+        "sandbox; default-src 'none'",
+        "Cross-Origin-Resource-Policy",
+        "same-origin");
+  }
+
+  private Future<RestResponse> upload(RestRequest httpRequest) {
+    var bucket = httpRequest.bucket();
+    var key = requireKey(httpRequest);
+    var type = httpRequest.header("Content-Type");
+    var condition = ContentRequests.condition(httpRequest);
+    return ContentRequests.upload(
+            env,
+            httpRequest,
+            ObjectContract.PUT_OBJECT,
+            (size, body) ->
+                new PutObject(bucket, key, size, type, Map.of(), Map.of(), condition, body))
+        .map(stored -> RestResponse.data(toJson(key, stored.info())));
+  }
+
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    var bucket = httpRequest.bucket();
+    var key = requireKey(httpRequest);
+    var keys = List.of(new DeleteKey(key, null, ContentRequests.condition(httpRequest)));
+    return env.bus()
+        .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, keys))
+        .map(result -> {
+          var outcome = result.keys().getFirst();
+          var code = outcome.failedCode();
+          if (code != null) {
+            throw KintsugiException.of(
+                FailureCode.valueOf(code),
+                "Cannot delete " + key + ": it does not match the condition of the request");
+          }
+          return RestResponse.data(JsonObject.of("key", key, "deleted", outcome.existed()));
+        });
+  }
+
+  private Future<RestResponse> shardMap(RestRequest httpRequest) {
+    var request = new FindObject(httpRequest.bucket(), requireKey(httpRequest), null);
+    int first = httpRequest.query(query -> query.requiredInt("start"));
+    return env.bus()
+        .request(CatalogContract.FIND_OBJECT, request)
+        .compose(object -> shardMap(object, first));
+  }
+
+  private Future<RestResponse> shardMap(ObjectEntry object, int first) {
+    boolean deep = object.info().sizeBytes() <= DEEP_CHECK_MAX_BYTES;
+    int total = object.segments().size();
+    var page =
+        object.segments().stream()
+            .skip(first)
+            .limit(SEGMENTS_PER_PAGE)
+            .map(segment -> inspect(segment, deep))
+            .toList();
+    return Future.all(page)
+        .map(segments ->
+            RestResponse.data(
+                toJson(object.key(), object.info())
+                    .put("content_type", object.info().contentType())
+                    .put("segment_count", total)
+                    .put("segments", segments.list())
+                    .put(
+                        "next",
+                        total - first > SEGMENTS_PER_PAGE ? first + SEGMENTS_PER_PAGE : null)));
+  }
+
+  private Future<JsonObject> inspect(Segment segment, boolean deep) {
+    return env.bus()
+        .request(HealContract.INSPECT_SEGMENT, new InspectSegment(segment, deep))
+        .map(result ->
+            new JsonObject()
+                .put("ordinal", segment.ordinal())
+                .put("size", segment.sizeBytes())
+                .put("layout", JsonObject.of("k", segment.layout().k(), "m", segment.layout().m()))
+                .put(
+                    "shards", result.shards().stream().map(shard -> toJson(shard, deep)).toList()));
+  }
+
+  private static JsonObject toJson(InspectedShard shard, boolean deep) {
+    var intact = deep ? "verified" : "present";
+    var status =
+        shard.status() == ShardStatus.HEALTHY
+            ? intact
+            : shard.status().name().toLowerCase(Locale.ROOT);
+    return new JsonObject()
+        .put("index", shard.index())
+        .put("origin", shard.originId())
+        .put("status", status)
+        .put("detail", shard.detail().isEmpty() ? null : shard.detail());
+  }
+}

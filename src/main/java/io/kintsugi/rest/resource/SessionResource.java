@@ -1,0 +1,80 @@
+package io.kintsugi.rest.resource;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.auth.AccessPolicy;
+import io.kintsugi.web.auth.SameOriginPolicy;
+import io.kintsugi.web.auth.SessionCookie;
+import io.kintsugi.web.auth.TokenAuthenticator;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+
+/// REST endpoints with which a browser exchanges a token for a session cookie.
+public final class SessionResource {
+  private static final String PATH = "/api/v1/session";
+
+  private final TokenAuthenticator authenticator;
+  private final String version;
+
+  public SessionResource(TokenAuthenticator authenticator, String version) {
+    this.authenticator = authenticator;
+    this.version = version;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(PATH, this::get),
+        RestRoute.post(PATH, this::signIn),
+        RestRoute.delete(PATH, SessionResource::signOut));
+  }
+
+  private Future<RestResponse> get(RestRequest request) {
+    return Future.succeededFuture(RestResponse.data(toJson(requireNonNull(request.principal()))));
+  }
+
+  private Future<RestResponse> signIn(RestRequest request) {
+    SameOriginPolicy.require(request.http());
+    return authenticator
+        .openSession(request.header("Authorization"))
+        .map(session -> {
+          var lifetime = Duration.ofSeconds(session.lifetimeSeconds());
+          var cookie = SessionCookie.encode(request.http(), session.secret(), lifetime);
+          return withCookie(toJson(requireNonNull(request.principal())), cookie);
+        });
+  }
+
+  private static Future<RestResponse> signOut(RestRequest request) {
+    SameOriginPolicy.require(request.http());
+    var cookie = SessionCookie.encode(request.http(), "", Duration.ZERO);
+    return Future.succeededFuture(withCookie(JsonObject.of("signed_in", false), cookie));
+  }
+
+  private static RestResponse withCookie(JsonObject data, String cookie) {
+    return new RestResponse.Data(RestResponse.OK, data, Map.of("Set-Cookie", cookie));
+  }
+
+  private JsonObject toJson(Principal principal) {
+    var permissions =
+        Arrays.stream(Permission.values())
+            .filter(permission -> AccessPolicy.allows(principal, permission))
+            .map(Permission::label)
+            .toList();
+    var grants = new JsonObject();
+    principal.grants().forEach((bucket, level) -> grants.put(bucket, level.label()));
+    return new JsonObject()
+        .put("user", principal.user())
+        .put("permissions", permissions)
+        .put("grants", grants)
+        .put("signed_in", !TokenAuthenticator.isLoopbackAdministrator(principal))
+        .put("version", version);
+  }
+}

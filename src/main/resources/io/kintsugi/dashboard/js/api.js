@@ -1,0 +1,86 @@
+import { createStore, useEffect, useState } from './lib.js';
+import { notifyChange, onChange } from './events.js';
+
+const MIN_RELOAD_MILLIS = 1_000;
+const POLL_MILLIS = 15_000;
+const TIMEOUT_MILLIS = 70_000;
+
+/** The signed-in user; null if a login is required, undefined until that is known. */
+export const session = createStore(undefined);
+
+export function can(permission) {
+  return session.get()?.permissions.includes(permission) ?? false;
+}
+
+export function canWriteTo(bucket) {
+  const grants = session.get()?.grants ?? {};
+  return can('admin') || [grants[bucket], grants['*']].some((level) => level === 'write' || level === 'owner');
+}
+
+/** A template tag that escapes the values in a path or query. */
+export function url(parts, ...values) {
+  return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
+}
+
+export function toError(status, body) {
+  const message = body?.message ?? `The request failed with status ${status}.`;
+  return Object.assign(new Error(message), { status, code: body?.code });
+}
+
+/** Calls the REST API and returns the response without its envelope. */
+export async function request(method, path, body, headers = {}) {
+  const response = await fetch(path, {
+    method,
+    headers: body ? { 'Content-Type': 'application/json', ...headers } : headers,
+    body: body && JSON.stringify(body),
+    signal: method === 'GET' ? AbortSignal.timeout(TIMEOUT_MILLIS) : null,
+  }).catch((cause) => {
+    throw new Error('The node is not responding.', { cause });
+  });
+  const json = await response.json().catch(() => null);
+  if (response.status === 401) session.set(null);
+  // An unhealthy node reports its components with status 503.
+  if (!response.ok && !json?.components) throw toError(response.status, json);
+  if (method !== 'GET') notifyChange();
+  return json?.success ? json.data : json;
+}
+
+/**
+ * Loads a path, and reloads it after events of the given types, after any change made on this
+ * page and periodically. A failed reload keeps the previous data and sets `error`.
+ *
+ * @param path null to load nothing
+ */
+export function useResource(path, eventTypes = [], pollMillis = POLL_MILLIS) {
+  const [state, setState] = useState({});
+  useEffect(() => {
+    if (!path) return undefined;
+    let stopped = false;
+    let busy = false;
+    let outdated = false;
+    async function load() {
+      outdated = busy;
+      if (busy || stopped) return;
+      busy = true;
+      try {
+        const data = await request('GET', path);
+        if (!stopped) setState({ path, data });
+      } catch (error) {
+        if (!stopped) setState((old) => ({ path, data: old.path === path ? old.data : undefined, error }));
+      }
+      setTimeout(() => {
+        busy = false;
+        if (outdated) load();
+      }, MIN_RELOAD_MILLIS);
+    }
+    const unsubscribe = onChange((type) => (type === 'reload' || eventTypes.includes(type)) && load());
+    const timer = pollMillis && setInterval(() => document.hidden || load(), pollMillis);
+    load();
+    return () => {
+      stopped = true;
+      unsubscribe();
+      clearInterval(timer);
+    };
+  }, [path]);
+  return state.path === path ? state : {};
+}

@@ -1,0 +1,245 @@
+import { createStore, html, useEffect, useId, useRef, useState } from './lib.js';
+import { notifyChange } from './events.js';
+import * as format from './format.js';
+
+const TOAST_MILLIS = 6_000;
+
+const TONES = {
+  success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up'],
+  info: ['running', 'scanning', 'healing', 'started', 'info', 'draining', 'returning'],
+  warning: ['degraded', 'warning', 'paused', 'blocked', 'away', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable'],
+  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'absent', 'lost', 'hung', 'misconfigured', 'down'],
+};
+
+export function toneOf(status) {
+  const name = String(status).toLowerCase();
+  return Object.keys(TONES).find((tone) => TONES[tone].includes(name)) ?? 'secondary';
+}
+
+export const Icon = ({ name }) => html`<i class="bi bi-${name}" aria-hidden="true"></i>`;
+
+export const Status = ({ value, tone = toneOf(value), children }) =>
+  html`<span class="status tone-${tone}">${children ?? format.words(value)}</span>`;
+
+export const Time = ({ value, fallback = format.MISSING }) =>
+  value
+    ? html`<time class="text-nowrap" datetime=${value} title=${new Date(value).toLocaleString()}>${format.relativeTime(value)}</time>`
+    : fallback;
+
+export const Detail = ({ children }) => children && html`<div class="detail">${children}</div>`;
+
+export function Progress({ fraction, label, tone = 'accent' }) {
+  const percent = Math.round(100 * Math.min(1, Math.max(0, fraction || 0)));
+  return html`
+    <div class="progress tone-${tone}" role="progressbar" aria-label=${label} aria-valuenow=${percent}>
+      <div class="progress-bar" style=${{ width: `${percent}%` }}></div>
+    </div>`;
+}
+
+export const PageHeader = ({ title, subtitle, children }) => html`
+  <header class="page-header">
+    <div><h1>${title}</h1><p>${subtitle}</p></div>
+    <div class="actions">${children}</div>
+  </header>`;
+
+export const Card = ({ title, actions, id, children }) => html`
+  <section class="card" id=${id}>
+    ${title && html`<div class="card-header"><h2>${title}</h2><div class="actions">${actions}</div></div>`}
+    ${children}
+  </section>`;
+
+export const Stat = ({ label, value, children }) => html`
+  <div class="card stat">
+    <div class="stat-label">${label}</div>
+    <div class="stat-value">${value}</div>
+    ${children}
+  </div>`;
+
+export const Empty = ({ icon = 'inbox', title, children }) => html`
+  <div class="empty"><${Icon} name=${icon} /><strong>${title}</strong><span>${children}</span></div>`;
+
+export const Tabs = ({ tabs, current }) => html`
+  <nav class="nav nav-underline" aria-label="Sections">
+    ${tabs.map(([href, label]) => html`
+      <a class="nav-link ${href === current ? 'active' : ''}" href=${href} aria-current=${href === current ? 'page' : null}>${label}</a>`)}
+  </nav>`;
+
+/** Renders the loading and error states of a `useResource` result, and else calls its child. */
+export function Loaded({ resource: { data, error }, children }) {
+  if (data) {
+    return html`
+      ${error && html`<div class="outdated">Could not refresh. ${error.message}</div>`}
+      ${children(data)}`;
+  }
+  if (error) {
+    return html`
+      <${Empty} icon=${error.status === 403 ? 'lock' : 'exclamation-octagon'} title="Could not load this section">
+        ${error.message}<br />
+        <button class="btn btn-sm btn-default mt-3" onClick=${() => notifyChange()}>Try again</button>
+      <//>`;
+  }
+  return html`<div class="empty" role="status"><span class="spinner-border spinner-border-sm"></span>Loading</div>`;
+}
+
+/** @param columns triples of heading, cell function and optional class */
+export function Table({ rows, columns, rowKey, empty }) {
+  if (!rows.length) return empty;
+  return html`
+    <div class="table-responsive">
+      <table class="table">
+        <thead><tr>${columns.map(([heading, , style]) => html`
+          <th scope="col" class=${style}>${heading || html`<span class="visually-hidden">Actions</span>`}</th>`)}
+        </tr></thead>
+        <tbody>${rows.map((row) => html`
+          <tr key=${rowKey?.(row)}>${columns.map(([heading, cell, style]) => html`
+            <td class=${style} data-label=${heading}><div>${cell(row)}</div></td>`)}
+          </tr>`)}
+        </tbody>
+      </table>
+    </div>`;
+}
+
+export const Facts = ({ items }) => html`
+  <dl class="facts">${items.map(([term, value]) => html`<dt>${term}</dt><dd>${value ?? format.MISSING}</dd>`)}</dl>`;
+
+const toasts = createStore([]);
+
+export function toast(message, tone = 'success') {
+  const entry = { message, tone };
+  toasts.set([...toasts.get().slice(-3), entry]);
+  setTimeout(() => toasts.set(toasts.get().filter((other) => other !== entry)), TOAST_MILLIS);
+}
+
+/** Runs an asynchronous action and reports its outcome in a toast. */
+export function ActionButton({ action, done, style = 'btn-sm btn-default', children }) {
+  const [busy, setBusy] = useState(false);
+  async function run() {
+    if (busy) return;
+    setBusy(true);
+    try {
+      await action();
+      if (done) toast(done);
+    } catch (error) {
+      toast(error.message, 'danger');
+    }
+    setBusy(false);
+  }
+  return html`<button type="button" class="btn ${style}" aria-busy=${busy} onClick=${run}>${children}</button>`;
+}
+
+const dialog = createStore(null);
+
+export const closeDialog = () => dialog.set(null);
+
+/** A button that shows its `dialog` element. */
+export const DialogButton = ({ dialog: content, style = 'btn-sm btn-default', label, children }) =>
+  html`<button type="button" class="btn ${style}" aria-label=${label} title=${label} onClick=${() => dialog.set(content)}>${children}</button>`;
+
+export function showDialog(content) {
+  dialog.set(content);
+}
+
+/** A modal. The native element traps the focus, restores it afterwards and closes on Escape. */
+export function Dialog({ title, wide, children }) {
+  const element = useRef();
+  const titleId = useId();
+  useEffect(() => {
+    const opener = document.activeElement;
+    element.current.showModal();
+    element.current.querySelector('input, select, textarea')?.focus();
+    return () => setTimeout(() => opener?.focus());
+  }, []);
+  return html`
+    <dialog ref=${element} class=${wide ? 'wide' : ''} aria-labelledby=${titleId} onClose=${closeDialog}>
+      <header>
+        <h2 id=${titleId}>${title}</h2>
+        <button type="button" class="btn-close" aria-label="Close" onClick=${closeDialog}></button>
+      </header>
+      ${children}
+    </dialog>`;
+}
+
+function readForm(form) {
+  const values = {};
+  for (const field of form.elements) {
+    if (!field.name) continue;
+    if (field.type === 'checkbox') values[field.name] = field.checked;
+    else if (field.value !== '') values[field.name] = field.type === 'number' ? field.valueAsNumber : field.value;
+  }
+  return values;
+}
+
+/** Passes the non-empty fields to `onSubmit` and shows the error that it throws. */
+export function Form({ onSubmit, submitLabel, danger, readOnly, extraActions, children }) {
+  const [state, setState] = useState({});
+  async function submit(event) {
+    event.preventDefault();
+    if (state.busy) return;
+    setState({ busy: true });
+    try {
+      await onSubmit(readForm(event.target), event.submitter?.value);
+      setState({});
+    } catch (error) {
+      setState({ error });
+    }
+  }
+  return html`
+    <form onSubmit=${submit}>
+      <fieldset class="fields" disabled=${readOnly}>${children}</fieldset>
+      ${state.error && html`<div class="alert alert-danger" role="alert">${state.error.message}</div>`}
+      ${!readOnly && html`
+        <footer>
+          <button class="btn ${danger ? 'btn-danger' : 'btn-primary'}" aria-busy=${state.busy}>${submitLabel}</button>
+          ${extraActions}
+        </footer>`}
+    </form>`;
+}
+
+export function FormDialog({ title, onSubmit, done, ...form }) {
+  async function submit(values) {
+    await onSubmit(values);
+    closeDialog();
+    toast(done);
+  }
+  const cancel = html`<button type="button" class="btn btn-default" onClick=${closeDialog}>Cancel</button>`;
+  return html`<${Dialog} title=${title}><${Form} ...${form} onSubmit=${submit} extraActions=${cancel} /><//>`;
+}
+
+/** A button that asks for confirmation before it runs the action. */
+export function ConfirmButton({ label, title, action, done, style, children }) {
+  const content = html`
+    <${FormDialog} title=${title} submitLabel=${label} danger onSubmit=${action} done=${done}>
+      <p class="full">${children}</p>
+    <//>`;
+  return html`<${DialogButton} dialog=${content} style=${style}>${label}<//>`;
+}
+
+/** An uncontrolled form field, so that a background reload does not discard what was typed. */
+export function Field({ label, help, options, value, type = 'text', half, ...attributes }) {
+  const id = useId();
+  const shared = { id, 'aria-describedby': help && `${id}-help`, ...attributes };
+  const helpText = help && html`<div class="form-text" id="${id}-help">${help}</div>`;
+  if (type === 'checkbox') {
+    return html`
+      <div class="full form-check form-switch">
+        <input class="form-check-input" type="checkbox" role="switch" defaultChecked=${value} ...${shared} />
+        <label class="form-check-label" for=${id}>${label}</label>${helpText}
+      </div>`;
+  }
+  const choices = options?.map((option) => (Array.isArray(option) ? option : [option, option]));
+  return html`
+    <div class=${half ? '' : 'full'}>
+      <label class="form-label" for=${id}>${label}</label>
+      ${choices
+        ? html`<select class="form-select" ...${shared}>
+            ${choices.map(([key, text]) => html`<option value=${key} defaultSelected=${key === value}>${text}</option>`)}
+          </select>`
+        : html`<input class="form-control" type=${type} defaultValue=${value ?? ''} autocomplete="off" ...${shared} />`}
+      ${helpText}
+    </div>`;
+}
+
+export function Overlays() {
+  const messages = toasts.use().map(({ message, tone }) => html`<div class="toast show tone-${tone}">${message}</div>`);
+  return html`${dialog.use()}<div class="toasts" role="status">${messages}</div>`;
+}

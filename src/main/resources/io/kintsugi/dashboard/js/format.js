@@ -1,0 +1,62 @@
+export const MISSING = '–';
+
+export function count(value) {
+  if (value == null) return MISSING;
+  return (Math.abs(value) < 100 ? Number(value.toPrecision(3)) : Math.round(value)).toLocaleString('en');
+}
+
+export function plural(value, noun, nouns = `${noun}s`) {
+  return `${count(value)} ${value === 1 ? noun : nouns}`;
+}
+
+/** Decimal units, as in the API and the command line. */
+export function bytes(value) {
+  if (value == null) return MISSING;
+  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
+  let unit = 0;
+  for (; Math.abs(value) >= 999.5 && unit < units.length - 1; unit++) value /= 1000;
+  return `${Number(value.toPrecision(3))} ${units[unit]}`;
+}
+
+export function millis(value) {
+  return value == null ? MISSING : `${count(value)} ms`;
+}
+
+export function duration(seconds) {
+  if (seconds == null) return MISSING;
+  const whole = Math.round(seconds);
+  if (whole < 60) return `${whole} s`;
+  if (whole < 3600) return `${Math.floor(whole / 60)} min`;
+  if (whole < 86400) return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
+  return `${Math.floor(whole / 86400)} d`;
+}
+
+export function relativeTime(timestamp) {
+  const seconds = (Date.now() - Date.parse(timestamp)) / 1000;
+  if (Math.abs(seconds) < 5) return 'just now';
+  return seconds > 0 ? `${duration(seconds)} ago` : `in ${duration(-seconds)}`;
+}
+
+/** Turns `MissingShards` or `key-mismatch` into `Missing shards` or `Key mismatch`. */
+export function words(identifier) {
+  const text = String(identifier).replace(/([a-z])([A-Z])/g, '$1 $2').replace(/[-_]/g, ' ');
+  return text.charAt(0).toUpperCase() + text.slice(1).toLowerCase();
+}
+
+/** Splits a comma-separated form field. */
+export function list(text) {
+  return (text ?? '').split(',').map((item) => item.trim()).filter(Boolean);
+}
+
+/** Parses a form field of comma-separated `name=value` pairs. */
+export function pairs(text) {
+  return Object.fromEntries(list(text).map((pair) => {
+    const match = pair.match(/^([^=]+)=(.*)$/);
+    if (!match) throw new Error(`"${pair}" must have the form name=value.`);
+    return [match[1].trim(), match[2].trim()];
+  }));
+}
+
+export function pairText(map) {
+  return Object.entries(map ?? {}).map((pair) => pair.join('=')).join(', ');
+}

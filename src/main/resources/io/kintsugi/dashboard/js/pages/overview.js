@@ -1,0 +1,166 @@
+import { html } from '../lib.js';
+import { url, useResource } from '../api.js';
+import { connection, recentEvents } from '../events.js';
+import { Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
+import { assessSafety, countObjects } from '../safety.js';
+import * as format from '../format.js';
+import { AlertList, OPEN_ALERTS } from './alerts.js';
+import { HealProgress, ScanButton } from './tasks.js';
+
+const MAX_ALERTS = 4;
+const MAX_EVENTS = 7;
+const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'inbox', secondary: 'question-circle' };
+
+function Verdict({ durability }) {
+  const { tone, headline, detail } = assessSafety(durability, connection.use() !== 'disconnected');
+  return html`
+    <section class="verdict tone-${tone}" id="verdict" role="status">
+      <${Icon} name=${VERDICT_ICONS[tone]} />
+      <div><h2>${headline}</h2><p>${detail}</p></div>
+    </section>`;
+}
+
+/** Origins on the same device report the same space, so each device counts once. */
+function Capacity({ origins = [] }) {
+  const reporting = origins.filter((origin) => origin.total_bytes > 0);
+  const devices = [...new Map(reporting.map((origin) => [`${origin.node}/${origin.device ?? origin.id}`, origin])).values()];
+  const total = devices.reduce((sum, device) => sum + device.total_bytes, 0);
+  const free = devices.reduce((sum, device) => sum + device.free_bytes, 0);
+  if (!total) return html`<${Stat} label="Free space" value=${format.MISSING} />`;
+  const used = 1 - free / total;
+  return html`
+    <${Stat} label="Free space" value=${format.bytes(free)}>
+      <${Progress} fraction=${used} label="Used space" tone=${used >= 0.95 ? 'danger' : used >= 0.8 ? 'warning' : 'accent'} />
+      <${Detail}>${Math.round(100 * used)}% of ${format.bytes(total)} used<//>
+    <//>`;
+}
+
+function OriginSummary({ origins }) {
+  if (!origins) return html`<${Stat} label="Healthy origins" value=${format.MISSING} />`;
+  const healthy = origins.filter((origin) => origin.health === 'healthy').length;
+  return html`
+    <${Stat} label="Healthy origins" value="${healthy} of ${origins.length}">
+      <div class="cells" aria-hidden="true">
+        ${origins.map((origin) => html`<span class="tone-${toneOf(origin.health)}" title="${origin.id}: ${origin.health}"></span>`)}
+      </div>
+      <${Detail}><a href="#/origins">Manage origins</a><//>
+    <//>`;
+}
+
+export function Tolerance({ bucket }) {
+  if (!bucket?.objects) return html`<span class="detail">No objects</span>`;
+  const { survives_losses: survives, layout } = bucket;
+  const { unreadable, reduced } = countObjects(bucket);
+  const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
+  return html`
+    <${Status} tone=${tone}>${unreadable ? `${format.count(unreadable)} unreadable` : format.plural(survives, 'loss', 'losses')}<//>
+    <${Detail}>${reduced > 0 && `${format.count(reduced)} below ${layout.m}`}<//>`;
+}
+
+export const layoutName = ({ k, m }) => `${k}+${m}`;
+
+const BUCKET_COLUMNS = [
+  ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
+  ['Layout', (row) => layoutName(row.layout)],
+  ['Objects', (row) => format.count(row.objects), 'number'],
+  ['Size', (row) => format.bytes(row.bytes), 'number'],
+  ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
+  ['Verified', (row) => html`<${Time} value=${row.oldest_verified} fallback=${row.objects ? 'Not yet' : format.MISSING} />`],
+];
+
+/** Returns the tone, title and subject of an event. */
+function describe({ type, data }) {
+  const object = data.bucket && `${data.bucket}/${data.object}`;
+  if (type === 'alert') {
+    if (data.state === 'resolved') return ['success', 'Alert resolved', data.title];
+    return [toneOf(data.severity), data.acknowledged ? 'Alert acknowledged' : 'Alert', data.title];
+  }
+  switch (data.event) {
+    case 'issue_found':
+      return [data.severity === 'Critical' ? 'danger' : 'warning', format.words(data.issue_type), object];
+    case 'heal_ended':
+      if (data.outcome !== 'Healed') return [toneOf(data.outcome), `Heal ended: ${data.outcome.toLowerCase()}`, object];
+      return ['success', `Healed ${format.plural(data.shards_repaired, 'shard')}`, object];
+    case 'scan_ended':
+      return [toneOf(data.status), `Scan ${data.status.toLowerCase()}`, `${data.scan_id} found ${format.plural(data.issues_detected, 'issue')}`];
+    case 'origin_changed':
+      return [toneOf(data.health), `Origin ${data.origin} is ${data.health}`, data.reason];
+    case 'events_omitted':
+      return ['secondary', `${format.plural(data.count, 'more event')}`, format.words(data.omitted)];
+    default:
+      return ['info', format.words(data.event), object ?? data.reason ?? data.origin];
+  }
+}
+
+function Activity() {
+  const events = recentEvents.use().slice(0, MAX_EVENTS);
+  if (!events.length) {
+    return html`<${Empty} icon="activity" title="No events yet">Damage, heals and origin changes appear here as they happen.<//>`;
+  }
+  return html`
+    <ul class="feed">
+      ${events.map((event) => {
+        const [tone, title, subject] = describe(event);
+        return html`
+          <li class="tone-${tone}">
+            <div><strong>${title}</strong><${Detail}>${subject}<//></div>
+            <time class="detail" datetime=${event.timestamp}>${new Date(event.timestamp).toLocaleTimeString('en-GB')}</time>
+          </li>`;
+      })}
+    </ul>`;
+}
+
+const componentName = (name) => ({ gc: 'Garbage collection', scst: 'SCST', vtl: 'VTL' })[name] ?? format.words(name);
+
+function Components() {
+  return html`
+    <${Loaded} resource=${useResource('/api/v1/health', ['system', 'storage'])}>
+      ${({ components = {} }) => {
+        const entries = Object.entries(components);
+        const failing = entries.filter(([, part]) => part.status !== 'healthy' && part.message);
+        return html`
+          <div class="card-body">
+            <div class="d-flex flex-wrap gap-2">
+              ${entries.map(([name, part]) => html`
+                <${Status} value=${part.status}>${componentName(name)}${part.status !== 'healthy' && `: ${part.status}`}<//>`)}
+            </div>
+            ${failing.map(([name, part]) => html`<div class="detail mt-2">${componentName(name)}: ${part.message}</div>`)}
+          </div>`;
+      }}
+    <//>`;
+}
+
+export function OverviewPage() {
+  const durability = useResource('/api/v1/durability', ['task', 'storage', 'system'], 5_000);
+  const origins = useResource('/api/v1/origins', ['storage']).data?.origins;
+  const alerts = useResource(OPEN_ALERTS, ['alert']);
+  return html`
+    <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
+    <${Verdict} durability=${durability} />
+    <div class="stats">
+      <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>
+        <${Detail}>${durability.data && `${format.plural(durability.data.objects, 'object')} in ${format.plural(durability.data.buckets.length, 'bucket')}`}<//>
+      <//>
+      <${Capacity} origins=${origins?.filter((origin) => origin.role !== 'files')} />
+      <${OriginSummary} origins=${origins} />
+      <${HealProgress} />
+    </div>
+    <div class="columns">
+      <div>
+        <${Card} title="Redundancy by bucket">
+          <${Loaded} resource=${durability}>
+            ${({ buckets }) => html`
+              <${Table} rows=${buckets} columns=${BUCKET_COLUMNS} rowKey=${(row) => row.bucket}
+                empty=${html`<${Empty} icon="bucket" title="No buckets"><a href="#/buckets">Create the first one</a><//>`} />`}
+          <//>
+        <//>
+        <${Card} title="Active alerts" actions=${html`<a href="#/alerts">View all</a>`}>
+          <${Loaded} resource=${alerts}>${(data) => html`<${AlertList} alerts=${data.alerts} max=${MAX_ALERTS} />`}<//>
+        <//>
+      </div>
+      <div>
+        <${Card} title="Live activity" id="activity"><${Activity} /><//>
+        <${Card} title="Components"><${Components} /><//>
+      </div>
+    </div>`;
+}

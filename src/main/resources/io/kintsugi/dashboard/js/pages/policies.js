@@ -1,0 +1,58 @@
+import { html } from '../lib.js';
+import { can, request, useResource } from '../api.js';
+import { Card, Field, Form, Loaded, PageHeader, toast } from '../components.js';
+import * as format from '../format.js';
+
+const PRIORITIES = ['Low', 'Normal', 'High', 'Critical', 'Emergency'];
+const BUCKET_CLASSES = ['critical_buckets', 'important_buckets', 'standard_buckets'];
+
+/** Saves with If-Match, so that a concurrent change is reported instead of overwritten. */
+function PolicyCard({ title, path, toBody, fields }) {
+  const save = (policy) => async (values) => {
+    await request('PUT', path, toBody(values), { 'If-Match': `"${policy.version}"` });
+    toast(`${title} saved`);
+  };
+  return html`
+    <${Card} title=${title}>
+      <${Loaded} resource=${useResource(path, [], 0)}>
+        ${(policy) => html`
+          <${Form} key=${policy.version} submitLabel="Save" readOnly=${!can('admin')} onSubmit=${save(policy)}>${fields(policy)}<//>`}
+      <//>
+    <//>`;
+}
+
+const scanFields = (policy) => html`
+  <${Field} half name="default_scan_mode" label="Mode" options=${['Quick', 'Normal', 'Deep']} value=${policy.default_scan_mode} />
+  <${Field} half name="default_scan_interval" label="Interval" required value=${policy.default_scan_interval} help="For example 30m or 24h." />
+  <${Field} half name="deep_scan_probability" label="Share verified in depth" type="number" min="0" max="1" step="any" required value=${policy.deep_scan_probability} help="From 0 to 1." />
+  <${Field} half name="concurrent_scanners" label="Concurrent scanners" type="number" min="1" required value=${policy.concurrent_scanners} />
+  <${Field} name="bandwidth_limit_mbps" label="Bandwidth limit (MB/s)" type="number" min="0" step="any" value=${policy.bandwidth_limit_mbps} help="0 is unlimited." />
+  <${Field} name="priority_buckets" label="Buckets to scan first" value=${policy.priority_buckets.join(', ')} help="Separate names with commas." />
+  <${Field} name="skip_system_objects" label="Skip system objects" type="checkbox" value=${policy.skip_system_objects} />`;
+
+const healFields = (policy) => html`
+  <${Field} half name="max_concurrent_heals" label="Concurrent heals" type="number" min="1" required value=${policy.max_concurrent_heals} />
+  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="0" step="any" value=${policy.throttle_mbps} help="Per origin, while clients are busy." />
+  <${Field} half name="rebuild_after" label="Rebuild after" value=${policy.rebuild_after} help="How long an origin may be unreachable." />
+  <${Field} half name="emergency_heal_timeout" label="Emergency timeout" required value=${policy.emergency_heal_timeout} />
+  ${BUCKET_CLASSES.map((name) => html`
+    <${Field} half name=${name} label="Priority of ${format.words(name).toLowerCase()}" options=${PRIORITIES} value=${policy.priority_mapping[name]} />`)}
+  <${Field} name="auto_heal_enabled" label="Heal damage automatically" type="checkbox" value=${policy.auto_heal_enabled} />
+  <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />`;
+
+function healBody(values) {
+  const body = { ...values, priority_mapping: {} };
+  for (const name of BUCKET_CLASSES) {
+    body.priority_mapping[name] = values[name];
+    delete body[name];
+  }
+  return body;
+}
+
+export const PoliciesPage = () => html`
+  <${PageHeader} title="Policies" subtitle="Changes apply immediately on every node" />
+  <div class="columns even">
+    <${PolicyCard} title="Scan policy" path="/admin/policy/scan" fields=${scanFields}
+      toBody=${(values) => ({ ...values, priority_buckets: format.list(values.priority_buckets) })} />
+    <${PolicyCard} title="Heal policy" path="/admin/policy/heal" fields=${healFields} toBody=${healBody} />
+  </div>`;

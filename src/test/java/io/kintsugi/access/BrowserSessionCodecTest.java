@@ -1,0 +1,53 @@
+package io.kintsugi.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.KeyRing;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class BrowserSessionCodecTest {
+  private static final FindToken TOKEN = new FindToken("ab".repeat(32));
+  private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
+  private static final Instant END = START.plus(BrowserSessionCodec.LIFETIME);
+
+  private final KeyRing keys = newKeys();
+  private final String secret = codec(keys, START).issue(TOKEN).secret();
+
+  private static KeyRing newKeys() {
+    return KeyRing.of(ClusterKey.generate(new SecureRandom()));
+  }
+
+  private static BrowserSessionCodec codec(KeyRing keys, Instant now) {
+    return new BrowserSessionCodec(keys, InstantSource.fixed(now));
+  }
+
+  private static void assertRejected(BrowserSessionCodec codec, String secret) {
+    assertThatThrownBy(() -> codec.open(secret))
+        .isInstanceOfSatisfying(
+            KintsugiException.class, e -> assertThat(e.code()).isEqualTo(FailureCode.AUTH_ERROR));
+  }
+
+  @Test
+  void sessionIsValidUntilItExpires() {
+    assertThat(codec(keys, END.minusSeconds(1)).open(secret)).isEqualTo(TOKEN);
+    assertRejected(codec(keys, END), secret);
+  }
+
+  @Test
+  void rejectsForgedSessionsAndThoseOfOtherClusters() {
+    assertRejected(codec(newKeys(), START), secret);
+    var prefix = secret.substring(0, secret.lastIndexOf('.') + 1);
+    for (var forged : List.of("", "w1.", prefix, prefix + "AAAA", prefix + "A".repeat(200))) {
+      assertRejected(codec(keys, START), forged);
+    }
+  }
+}

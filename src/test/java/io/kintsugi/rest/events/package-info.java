@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.events;
+
+import org.jspecify.annotations.NullMarked;
