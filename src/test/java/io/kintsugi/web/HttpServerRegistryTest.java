@@ -13,6 +13,7 @@ import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
+import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -115,6 +116,16 @@ class HttpServerRegistryTest {
       assertThat(getOnNewConnection(second).statusCode()).isEqualTo(200);
     }
     assertThatThrownBy(() -> getOnNewConnection(first)).isInstanceOf(SSLHandshakeException.class);
+  }
+
+  @Test
+  void drainClosesARequestThatOutlastsTheTimeout() throws Exception {
+    try (var client = trusting(start(TlsEngine.preferred())).build()) {
+      var response = client.sendAsync(request("/hold"), HttpResponse.BodyHandlers.ofString());
+      heldRequest.get();
+      registry.drain(Duration.ofMillis(200)).await();
+      assertThatThrownBy(response::get).hasCauseInstanceOf(IOException.class);
+    }
   }
 
   @ParameterizedTest
