@@ -122,7 +122,7 @@ components:
             additionalProperties: false
         ports:
           type: object
-          description: Listening ports by gateway (rest, s3)
+          description: Listening ports by gateway (rest, grpc, s3)
           additionalProperties: {type: integer}
       required: [node, version, started_at, ready, verticles, ports]
       additionalProperties: false

@@ -22,6 +22,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.tracing.OtlpTracing;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -101,7 +102,13 @@ final class KintsugiNode {
       if (postgres != null) {
         postgres.startWatchdog();
       }
-      node = new KintsugiNode(config, lock, postgres, Vertx.vertx(vertxOptions()));
+      var tracer = OtlpTracing.createTracerFactory(config.node(), BuildVersion.TEXT);
+      node =
+          new KintsugiNode(
+              config,
+              lock,
+              postgres,
+              Vertx.builder().with(vertxOptions()).withTracer(tracer).build());
       node.enableTls();
       node.deployAll(deploymentConfig, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
@@ -376,6 +383,9 @@ final class KintsugiNode {
       case "member" -> json.put("started", Instant.now().toString());
       case "rest" ->
           json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
+      case "grpc" ->
+          json.put("hosts", new JsonArray(config.grpcHosts()))
+              .put("port", config.effectiveGrpcPort());
       case "s3" -> addS3Config(json);
       default -> {}
     }

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param hosts listen addresses
 /// @param httpPort REST port; 0 picks a free port
 /// @param s3Port S3 port; 0 picks a free port
+/// @param grpcPort gRPC port, or null if none is configured; 0 picks a free port
 /// @param tls null if the listeners use plain HTTP
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
 ///   [#DEV_SECRET_KEY] applies in development mode
@@ -38,6 +39,7 @@ public record NodeConfig(
     List<String> hosts,
     int httpPort,
     int s3Port,
+    @Nullable Integer grpcPort,
     @Nullable TlsConfig tls,
     ShutdownConfig shutdown,
     SuppliedSecrets secrets,
@@ -76,6 +78,13 @@ public record NodeConfig(
     if (httpPort != 0 && httpPort == s3Port) {
       throw new StartupException("The HTTP and S3 ports must differ, but are both " + httpPort);
     }
+    if (grpcPort != null) {
+      validatePort("gRPC port", grpcPort);
+      if (grpcPort != 0 && (grpcPort == httpPort || grpcPort == s3Port)) {
+        throw new StartupException(
+            "The gRPC port " + grpcPort + " must differ from the HTTP and S3 ports");
+      }
+    }
     validateCache(cacheMode, cacheBytes);
     if (metadataCacheBytes < 0) {
       throw new StartupException("metadata_cache_mb must not be negative");
@@ -83,6 +92,16 @@ public record NodeConfig(
     if (!logFormat.equals("text") && !logFormat.equals("json")) {
       throw new StartupException("Log format must be text or json, not " + logFormat);
     }
+  }
+
+  /// gRPC is reachable from other hosts only if its port was configured.
+  public List<String> grpcHosts() {
+    return grpcPort == null ? List.of("127.0.0.1", "::1") : hosts;
+  }
+
+  /// A node on other than the default ports may share its host, so it defaults to a free port.
+  public int effectiveGrpcPort() {
+    return Objects.requireNonNullElse(grpcPort, httpPort == 9000 && s3Port == 9001 ? 9002 : 0);
   }
 
   public boolean hasS3Key() {

@@ -45,6 +45,12 @@ public sealed class NodeOptions permits ServeOptions {
   @Option(names = "--s3-port", description = "S3 port (KINTSUGI_S3_PORT), default 9001.")
   private @Nullable String s3Port;
 
+  @Option(
+      names = "--grpc-port",
+      description =
+          "gRPC port on the listen addresses (KINTSUGI_GRPC_PORT), default 9002 on loopback only.")
+  private @Nullable String grpcPort;
+
   @Mixin private ListenerOptions listeners = new ListenerOptions();
 
   @Option(
@@ -148,6 +154,7 @@ public sealed class NodeOptions permits ServeOptions {
             "S3_PORT",
             getOrNull(server, TomlConfig.Server::s3Port),
             9001),
+        resolveGrpcPort(env, getOrNull(server, TomlConfig.Server::grpcPort)),
         listeners.resolveTls(mode(), env, file, hosts, dataDir),
         ListenerOptions.resolveShutdown(mode(), env, file),
         SuppliedSecrets.resolve(env),
@@ -192,6 +199,13 @@ public sealed class NodeOptions permits ServeOptions {
             "text"),
         resolveLogLevels(env, file),
         Path.of(resolveString(verticles, env, "VERTICLES", null, "verticles.json")));
+  }
+
+  private @Nullable Integer resolveGrpcPort(Map<String, String> env, @Nullable Integer fromFile) {
+    if (fromFile == null && resolveString(grpcPort, env, "GRPC_PORT", null, "").isEmpty()) {
+      return null;
+    }
+    return resolveInt("--grpc-port", grpcPort, env, "GRPC_PORT", fromFile, 0);
   }
 
   private static void requireProductionS3Key(@Nullable String accessKey, @Nullable String secret) {

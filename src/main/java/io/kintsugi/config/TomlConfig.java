@@ -46,7 +46,8 @@ record TomlConfig(
   record Server(
       @Nullable List<String> hosts,
       @JsonProperty("http_port") @Nullable Integer httpPort,
-      @JsonProperty("s3_port") @Nullable Integer s3Port) {}
+      @JsonProperty("s3_port") @Nullable Integer s3Port,
+      @JsonProperty("grpc_port") @Nullable Integer grpcPort) {}
 
   record Tls(
       @Nullable Boolean enabled,

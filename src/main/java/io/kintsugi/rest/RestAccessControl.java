@@ -16,14 +16,22 @@ import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import io.vertx.core.net.SocketAddress;
 import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
-/// Authenticates and authorizes REST requests, and audits the administrative changes among them.
-final class RestAccessControl {
+/// Authenticates and authorizes calls of API operations, over REST or gRPC, and audits the
+/// administrative changes among them.
+public final class RestAccessControl {
+  /// An authenticated call.
+  ///
+  /// @param target what the audit log names as changed, such as the request path
+  public record Caller(Principal principal, @Nullable SocketAddress address, String target) {}
+
   /// The response fields that identify a change in the audit log. None of them holds a secret.
   private static final List<String> AUDITED_FIELDS =
       List.of(
@@ -40,7 +48,7 @@ final class RestAccessControl {
   private final AuditRecorder audit;
   private final Map<String, RestAccessRule> rules = new HashMap<>();
 
-  RestAccessControl(
+  public RestAccessControl(
       TokenAuthenticator authenticator, AuditRecorder audit, Iterable<ApiOperation> operations) {
     this.authenticator = authenticator;
     this.audit = audit;
@@ -65,41 +73,56 @@ final class RestAccessControl {
             AccessPolicy.require(principal, level, requireNonNull(name));
             return Future.succeededFuture();
           });
-      case PermissionRequired rule ->
-          authenticated.compose(principal -> authorize(context, operation, principal, rule));
+      case PermissionRequired _ ->
+          authenticated.compose(_ -> authorize(callerOf(context), operation));
     };
   }
 
-  private Future<Void> authorize(
-      RoutingContext context,
-      ApiOperation operation,
-      Principal principal,
-      PermissionRequired rule) {
+  private static Caller callerOf(RoutingContext context) {
+    return new Caller(
+        requireNonNull(context.<Principal>get(RestRequest.PRINCIPAL_KEY)),
+        context.request().remoteAddress(),
+        context.normalizedPath());
+  }
+
+  /// Counts a call against the rate limit and checks the permission that the operation requires.
+  public Future<Void> authorize(Caller caller, ApiOperation operation) {
+    var rule = (PermissionRequired) rule(operation);
     try {
-      authenticator.authorize(principal, rule.permission(), rule.limitClass());
+      authenticator.authorize(caller.principal(), rule.permission(), rule.limitClass());
       return Future.succeededFuture();
     } catch (KintsugiException failure) {
       // Calls beyond the rate limit are not recorded, so that a token cannot flood the log.
       return failure.is(FailureCode.FORBIDDEN)
-          ? runAudited(context, operation, () -> Future.failedFuture(failure)).mapEmpty()
+          ? runAudited(caller, operation, () -> Future.failedFuture(failure)).mapEmpty()
           : Future.failedFuture(failure);
     }
+  }
+
+  /// Checks the permission again during a long call, without counting against the rate limit.
+  public void requirePermission(Principal principal, ApiOperation operation) {
+    AccessPolicy.require(principal, ((PermissionRequired) rule(operation)).permission());
   }
 
   boolean isAudited(ApiOperation operation) {
     return rule(operation) instanceof PermissionRequired rule && rule.audited();
   }
 
-  /// Runs a handler, with an audit entry if the operation is an administrative change.
   Future<RestResponse> runAudited(
       RoutingContext context, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
+    return isAudited(operation) ? runAudited(callerOf(context), operation, handler) : handler.get();
+  }
+
+  /// Runs a handler, with an audit entry if the operation is an administrative change.
+  public Future<RestResponse> runAudited(
+      Caller caller, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
     if (!isAudited(operation)) {
       return handler.get();
     }
-    var target = new StringBuilder(context.normalizedPath());
+    var target = new StringBuilder(caller.target());
     return audit.record(
-        requireNonNull(context.<Principal>get(RestRequest.PRINCIPAL_KEY)),
-        context.request().remoteAddress(),
+        caller.principal(),
+        caller.address(),
         operation.id(),
         target::toString,
         () ->

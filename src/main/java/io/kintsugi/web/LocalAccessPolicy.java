@@ -6,6 +6,7 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.net.HostAndPort;
+import io.vertx.core.net.SocketAddress;
 import java.net.InetAddress;
 import java.util.Locale;
 import java.util.Set;
@@ -19,7 +20,10 @@ public final class LocalAccessPolicy {
   private LocalAccessPolicy() {}
 
   public static boolean isLocal(HttpServerRequest request) {
-    var address = request.remoteAddress();
+    return isLocal(request.remoteAddress());
+  }
+
+  public static boolean isLocal(@Nullable SocketAddress address) {
     return address != null && address.isInetSocket() && isLoopback(address.hostAddress());
   }
 

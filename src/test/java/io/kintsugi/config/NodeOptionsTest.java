@@ -53,6 +53,24 @@ class NodeOptionsTest {
     assertRejected(env("[cache]\nmetadata_cache_mb = -1\n"), List.of(), "metadata_cache_mb");
   }
 
+  @Test
+  void grpcStaysOnLoopbackUnlessItsPortIsConfigured() throws IOException {
+    var exposed =
+        Map.of(
+            "KINTSUGI_LISTEN",
+            "0.0.0.0",
+            "KINTSUGI_TLS",
+            "on",
+            "KINTSUGI_DATA",
+            directory.toString());
+    assertThat(resolve(exposed).grpcHosts()).containsExactly("127.0.0.1", "::1");
+    assertThat(resolve(exposed, "--grpc-port", "7").grpcHosts()).containsExactly("0.0.0.0");
+    assertThat(resolve(Map.of()).effectiveGrpcPort()).isEqualTo(9002);
+    assertThat(resolve(Map.of(), "--http-port", "0").effectiveGrpcPort()).isZero();
+    assertThat(resolve(env("[server]\ngrpc_port = 7\n")).effectiveGrpcPort()).isEqualTo(7);
+    assertRejected(Map.of(), List.of("--grpc-port", "9001"), "gRPC port 9001 must differ");
+  }
+
   /// Docker Compose passes unset variables as empty strings.
   @Test
   void ignoresEmptyEnvironmentVariables() {

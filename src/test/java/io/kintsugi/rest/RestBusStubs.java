@@ -158,7 +158,7 @@ public final class RestBusStubs {
   private final Map<String, Record> overrides = new ConcurrentHashMap<>();
   private final Set<String> hanging = ConcurrentHashMap.newKeySet();
 
-  RestBusStubs(MessageBus bus) {
+  public RestBusStubs(MessageBus bus) {
     this.bus = bus;
     stubSystem();
     stubScans();
@@ -166,7 +166,7 @@ public final class RestBusStubs {
     stubStorage();
   }
 
-  void reset() {
+  public void reset() {
     lastRequests.clear();
     failures.clear();
     overrides.clear();
@@ -346,7 +346,7 @@ public final class RestBusStubs {
         List.of());
   }
 
-  static ScanStatus incompleteScan() {
+  public static ScanStatus incompleteScan() {
     var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
     return new ScanStatus(
         "scan-9",

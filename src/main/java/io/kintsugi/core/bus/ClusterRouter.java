@@ -34,7 +34,7 @@ public final class ClusterRouter implements Shareable {
   public static final String INBOX_PREFIX = "inbox.";
 
   /// The local address of a message between nodes. Heartbeats have none.
-  static final String TO_HEADER = "to";
+  public static final String TO_HEADER = "to";
 
   private static final String TIMEOUT_HEADER = "timeout";
 

@@ -13,6 +13,7 @@ import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.EventBus;
 import io.vertx.core.eventbus.Message;
 import io.vertx.core.eventbus.ReplyException;
+import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -255,7 +256,8 @@ public final class VertxMessageBus implements MessageBus {
   }
 
   private static DeliveryOptions options() {
-    var options = MessageEnvelope.options().setLocalOnly(true);
+    var options =
+        MessageEnvelope.options().setLocalOnly(true).setTracingPolicy(TracingPolicy.PROPAGATE);
     var trace = TraceContext.current();
     return trace == null ? options : options.addHeader(TraceContext.HEADER, trace);
   }

@@ -111,6 +111,11 @@ public final class ScanResource {
                 .map(issues -> RestResponse.data(withIssues(scan, issues))));
   }
 
+  /// Returns the status of a scan without its issues.
+  public Future<JsonObject> getProgress(String scanId) {
+    return env.bus().request(ScanContract.GET_SCAN, new ScanId(scanId)).map(ScanResource::toJson);
+  }
+
   private Function<RestRequest, Future<RestResponse>> controlHandler(
       RpcMethod<ScanId, ScanStatus> call) {
     return httpRequest -> {

@@ -1,10 +1,13 @@
 package io.kintsugi.rest.support;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.web.JsonBodyParser;
 import io.kintsugi.web.JsonFieldReader;
+import io.vertx.core.MultiMap;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
@@ -15,7 +18,7 @@ import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// An HTTP request whose path, query and body conform to its operation in the OpenAPI document.
+/// A request whose path, query and body conform to its operation in the OpenAPI document.
 public final class RestRequest {
   /// The key under which the routing context holds the authenticated caller.
   public static final String PRINCIPAL_KEY = "principal";
@@ -23,7 +26,10 @@ public final class RestRequest {
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
 
-  private final RoutingContext context;
+  /// Null for a gRPC call.
+  private final @Nullable RoutingContext context;
+
+  private final @Nullable Principal principal;
   private final JsonObject path;
   private final JsonObject query;
   private final JsonObject body;
@@ -33,12 +39,28 @@ public final class RestRequest {
   public RestRequest(RoutingContext context, ApiOperation operation, RestRoute.BodyType bodyType)
       throws KintsugiException {
     this.context = context;
+    principal = context.get(PRINCIPAL_KEY);
     path = operation.validatePath(context.pathParams());
     query = operation.validateQuery(context.queryParams());
     body =
         bodyType == RestRoute.BodyType.JSON
             ? operation.validateBody(JsonBodyParser.parse(bytes(context)))
             : new JsonObject();
+  }
+
+  /// Creates the request of a gRPC call, which has no headers and no binary body.
+  public RestRequest(
+      ApiOperation operation,
+      Principal principal,
+      Map<String, String> path,
+      MultiMap query,
+      JsonObject body)
+      throws KintsugiException {
+    context = null;
+    this.principal = principal;
+    this.path = operation.validatePath(path);
+    this.query = operation.validateQuery(query);
+    this.body = operation.validateBody(body);
   }
 
   /// Adds a `task`, `bucket` or `object` field to the line logged if the request fails.
@@ -69,12 +91,12 @@ public final class RestRequest {
   }
 
   public @Nullable String header(String name) {
-    return context.request().getHeader(name);
+    return context == null ? null : context.request().getHeader(name);
   }
 
   /// Returns the caller, which is null only for an anonymous call of a public operation.
   public @Nullable Principal principal() {
-    return context.get(PRINCIPAL_KEY);
+    return principal;
   }
 
   /// Reads the query parameters, with the defaults of the OpenAPI document applied.
@@ -89,7 +111,7 @@ public final class RestRequest {
 
   /// Returns the raw body.
   public Buffer bytes() {
-    return bytes(context);
+    return bytes(requireNonNull(context));
   }
 
   private static Buffer bytes(RoutingContext context) {
@@ -99,15 +121,15 @@ public final class RestRequest {
 
   /// Returns the underlying request, for cookies and WebSockets.
   public HttpServerRequest http() {
-    return context.request();
+    return requireNonNull(context).request();
   }
 
   /// Returns the paused body stream. Must be called before the handler yields to the event loop.
   public HttpServerRequest bodyStream() {
-    return context.request().pause();
+    return http().pause();
   }
 
   public boolean isHead() {
-    return context.request().method().equals(HttpMethod.HEAD);
+    return context != null && context.request().method().equals(HttpMethod.HEAD);
   }
 }

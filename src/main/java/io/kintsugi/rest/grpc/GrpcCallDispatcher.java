@@ -1,0 +1,237 @@
+package io.kintsugi.rest.grpc;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.Descriptors.FileDescriptor;
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.Message;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.rest.RestAccessControl;
+import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.resource.HealResource;
+import io.kintsugi.rest.resource.HealthResource;
+import io.kintsugi.rest.resource.MetricsResource;
+import io.kintsugi.rest.resource.PolicyResource;
+import io.kintsugi.rest.resource.ScanResource;
+import io.kintsugi.rest.resource.SystemResource;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.ErrorResponse;
+import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.auth.AuditRecorder;
+import io.kintsugi.web.auth.TokenAuthenticator;
+import io.vertx.core.Future;
+import io.vertx.core.MultiMap;
+import io.vertx.core.Promise;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import io.vertx.grpc.common.GrpcMessageDecoder;
+import io.vertx.grpc.common.GrpcMessageEncoder;
+import io.vertx.grpc.common.ServiceMethod;
+import io.vertx.grpc.common.ServiceName;
+import io.vertx.grpc.server.GrpcServer;
+import io.vertx.grpc.server.GrpcServerRequest;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs each gRPC method as the REST operation of the same name.
+///
+/// A call passes the operation's access rule, schemas and handler, so the two protocols cannot
+/// differ in permissions, rate limits, auditing or validation. The message's `id` field is the path
+/// parameter, and its other fields are the query of a GET or the body of any other operation.
+final class GrpcCallDispatcher {
+  private static final Logger LOG = LoggerFactory.getLogger(GrpcCallDispatcher.class);
+  private static final String WATCH_SCAN = "WatchScan";
+  private static final int SERVER_ERROR = 500;
+
+  private final TokenAuthenticator authenticator;
+  private final RestAccessControl access;
+  private final ApiContract contract;
+  private final ScanResource scans;
+  private final ScanProgressStreams streams;
+  private final List<RestRoute> routes;
+
+  GrpcCallDispatcher(
+      RuntimeEnvironment env,
+      TokenAuthenticator authenticator,
+      ApiContract contract,
+      String version) {
+    this.authenticator = authenticator;
+    this.contract = contract;
+    access =
+        new RestAccessControl(authenticator, new AuditRecorder(env, "grpc"), contract.operations());
+    scans = new ScanResource(env);
+    streams = new ScanProgressStreams(env);
+    var health = new HealthResource(env, version);
+    routes =
+        Stream.of(
+                new SystemResource(env).routes(),
+                scans.routes(),
+                new HealResource(env).routes(),
+                new PolicyResource(env).routes(),
+                health.routes(),
+                new MetricsResource(env, health).routes())
+            .flatMap(List::stream)
+            .toList();
+  }
+
+  /// Returns the operation whose access rule and schemas apply to a method.
+  static ApiOperation operationOf(MethodDescriptor method, ApiContract contract) {
+    var id = method.getName().equals(WATCH_SCAN) ? "getScanStatus" : method.getName();
+    return contract.operations().stream()
+        .filter(operation -> operation.id().equalsIgnoreCase(id))
+        .findFirst()
+        .orElseThrow(() -> new IllegalStateException("No operation for " + method.getFullName()));
+  }
+
+  void register(GrpcServer server, FileDescriptor file) {
+    for (var service : file.getServices()) {
+      for (var method : service.getMethods()) {
+        var operation = operationOf(method, contract);
+        var route =
+            routes.stream()
+                .filter(each ->
+                    each.method().equals(operation.method())
+                        && each.path().equals(operation.path()))
+                .findFirst()
+                .orElseThrow();
+        ServiceMethod<Message, Message> serviceMethod =
+            ServiceMethod.server(
+                ServiceName.create(service.getFullName()),
+                method.getName(),
+                GrpcMessageEncoder.encoder(),
+                GrpcMessageDecoder.decoder(
+                    DynamicMessage.getDefaultInstance(method.getInputType())));
+        server.callHandler(serviceMethod, call -> handle(call, method, operation, route));
+      }
+    }
+  }
+
+  private void handle(
+      GrpcServerRequest<Message, Message> call,
+      MethodDescriptor method,
+      ApiOperation operation,
+      RestRoute route) {
+    var requestId = TraceContext.newId();
+    TraceContext.set(requestId);
+    call.response().headers().set("x-request-id", requestId);
+    var message = readMessage(call);
+    authenticate(call)
+        .compose(principal ->
+            access
+                .authorize(callerOf(call, principal, ""), operation)
+                .compose(_ -> message)
+                .map(received -> toRequest(received, operation, principal)))
+        .compose(request ->
+            method.getName().equals(WATCH_SCAN)
+                ? watchScan(call, operation, request.taskId())
+                : invoke(call, operation, route, request)
+                    .map(json -> ProtoJsonMapper.toMessage(json, method.getOutputType()))
+                    .onSuccess(call.response()::end)
+                    .mapEmpty())
+        .onFailure(cause -> fail(call, cause));
+  }
+
+  private static Future<Message> readMessage(GrpcServerRequest<Message, Message> call) {
+    Promise<Message> message = Promise.promise();
+    call.invalidMessageHandler(message::tryFail);
+    call.last().onSuccess(message::tryComplete).onFailure(message::tryFail);
+    return message
+        .future()
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.of(
+                        FailureCode.INVALID_REQUEST,
+                        "The request message is missing, malformed or too large")
+                    .withCause(cause)));
+  }
+
+  private Future<JsonObject> invoke(
+      GrpcServerRequest<?, ?> call, ApiOperation operation, RestRoute route, RestRequest request) {
+    var caller = callerOf(call, requireNonNull(request.principal()), request.pathParam("id"));
+    return access
+        .runAudited(caller, operation, () -> route.handler().apply(request))
+        .map(GrpcCallDispatcher::toJson);
+  }
+
+  private static RestAccessControl.Caller callerOf(
+      GrpcServerRequest<?, ?> call, Principal principal, String taskId) {
+    return new RestAccessControl.Caller(
+        principal,
+        call.connection().remoteAddress(),
+        (call.fullMethodName() + " " + taskId).strip());
+  }
+
+  /// A request with an Origin header comes from a web page, which does not count as local.
+  private Future<Principal> authenticate(GrpcServerRequest<?, ?> call) {
+    boolean local =
+        LocalAccessPolicy.isLocal(call.connection().remoteAddress())
+            && !call.headers().contains(HttpHeaders.ORIGIN);
+    return authenticator.authenticate(call.headers().get(HttpHeaders.AUTHORIZATION), local);
+  }
+
+  /// Checks the token before each update, so that a revocation ends the stream.
+  private Future<Void> watchScan(
+      GrpcServerRequest<Message, Message> call, ApiOperation operation, String scanId) {
+    return streams.open(
+        call,
+        () ->
+            authenticate(call)
+                .compose(principal -> {
+                  access.requirePermission(principal, operation);
+                  return scans.getProgress(scanId);
+                }));
+  }
+
+  private static RestRequest toRequest(
+      Message message, ApiOperation operation, Principal principal) {
+    var fields = ProtoJsonMapper.toJson(message);
+    var path =
+        fields.remove("id") instanceof String id ? Map.of("id", id) : Map.<String, String>of();
+    var query = MultiMap.caseInsensitiveMultiMap();
+    if (operation.method().equals("GET")) {
+      for (var field : fields) {
+        var values =
+            field.getValue() instanceof JsonArray list ? list : JsonArray.of(field.getValue());
+        values.forEach(value -> query.add(field.getKey(), String.valueOf(value)));
+      }
+      fields.clear();
+    }
+    return new RestRequest(operation, principal, path, query, fields);
+  }
+
+  private static JsonObject toJson(RestResponse response) {
+    return switch (response) {
+      case RestResponse.Data reply -> reply.data();
+      case RestResponse.Text reply -> JsonObject.of("text", reply.text());
+      default -> throw new IllegalStateException("No gRPC form for " + response.getClass());
+    };
+  }
+
+  private static void fail(GrpcServerRequest<?, ?> call, Throwable cause) {
+    if (call.response().isCancelled()) {
+      return;
+    }
+    var error = ErrorResponse.of(cause);
+    if (error.status() >= SERVER_ERROR) {
+      var event = error.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
+      event.log(
+          "gRPC call failed method={} code={}: {}",
+          call.fullMethodName(),
+          error.code(),
+          KintsugiException.from(cause).text());
+    }
+    GrpcErrorMapper.fail(call.response(), error);
+  }
+}

@@ -1,0 +1,114 @@
+package io.kintsugi.rest.grpc;
+
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.proto.AdminProto;
+import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.web.HttpListeners;
+import io.kintsugi.web.auth.TokenAuthenticator;
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.http.HttpServerOptions;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.json.JsonArray;
+import io.vertx.grpc.common.GrpcStatus;
+import io.vertx.grpc.common.WireFormat;
+import io.vertx.grpc.server.GrpcProtocol;
+import io.vertx.grpc.server.GrpcServer;
+import io.vertx.grpc.server.GrpcServerOptions;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Serves the services of `admin.proto` and publishes its port in the shared map `kintsugi.ports`.
+///
+/// The protobuf classes are loaded on the first call, so that they do not delay the node's start.
+public final class GrpcVerticle extends VerticleBase {
+  private static final Logger LOG = LoggerFactory.getLogger(GrpcVerticle.class);
+  private static final int IDLE_SECONDS = 120;
+  private static final int SERVER_ERROR = 500;
+
+  private @Nullable GrpcServer server;
+
+  @Override
+  public Future<?> start() {
+    var env = VertxEnvironment.of(vertx, config());
+    var authenticator = new TokenAuthenticator(vertx, env, config());
+    var hosts =
+        config().getJsonArray("hosts", JsonArray.of("127.0.0.1")).stream()
+            .map(String.class::cast)
+            .toList();
+    return ApiContract.load(vertx)
+        .compose(contract ->
+            new HttpListeners(
+                    vertx,
+                    new HttpServerOptions().setIdleTimeout(IDLE_SECONDS),
+                    hosts,
+                    "--grpc-port",
+                    request -> handle(request, env, authenticator, contract),
+                    HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
+                .listen(config().getInteger("port", 0)))
+        .onSuccess(port -> {
+          vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("grpc", port);
+          LOG.info("gRPC API listening: port={} hosts={}", port, hosts);
+        });
+  }
+
+  private void handle(
+      HttpServerRequest request,
+      RuntimeEnvironment env,
+      TokenAuthenticator authenticator,
+      ApiContract contract) {
+    var encoding = request.getHeader("grpc-encoding");
+    if (encoding != null && !encoding.equals("identity")) {
+      rejectCompression(request);
+      return;
+    }
+    if (server != null) {
+      server.handle(request);
+      return;
+    }
+    request.pause();
+    vertx
+        .executeBlocking(AdminProto::getDescriptor, false)
+        .map(_ -> {
+          if (server == null) {
+            server = createServer(env, authenticator, contract);
+          }
+          server.handle(request);
+          return request.resume();
+        })
+        .onFailure(cause -> {
+          LOG.error("Cannot start the gRPC services", cause);
+          request.response().setStatusCode(SERVER_ERROR).end();
+        });
+  }
+
+  /// The size limit applies before decompression, so a small message could exhaust the heap.
+  private static void rejectCompression(HttpServerRequest request) {
+    request
+        .response()
+        .putHeader("content-type", "application/grpc")
+        .putHeader("grpc-accept-encoding", "identity")
+        .putHeader("grpc-status", Integer.toString(GrpcStatus.UNIMPLEMENTED.code))
+        .putHeader("grpc-message", "Compressed requests are not supported")
+        .end();
+  }
+
+  /// gRPC-Web and transcoding are off: browsers use the REST API, which checks their origin.
+  private GrpcServer createServer(
+      RuntimeEnvironment env, TokenAuthenticator authenticator, ApiContract contract) {
+    var options = new GrpcServerOptions().removeEnabledFormat(WireFormat.JSON);
+    for (var protocol : GrpcProtocol.values()) {
+      if (protocol != GrpcProtocol.HTTP_2) {
+        options.removeEnabledProtocol(protocol);
+      }
+    }
+    var created = GrpcServer.server(vertx, options);
+    var file = AdminProto.getDescriptor();
+    new GrpcCallDispatcher(env, authenticator, contract, config().getString("version", "unknown"))
+        .register(created, file);
+    new GrpcReflectionHandler(file).register(created);
+    return created;
+  }
+}

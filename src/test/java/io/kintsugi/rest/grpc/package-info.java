@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.grpc;
+
+import org.jspecify.annotations.NullMarked;
