@@ -94,7 +94,7 @@ paths:
       operationId: dryRunAlertRule
       summary: Evaluate a new or changed rule without storing it
       tags: [alerts]
-      x-permission: monitoring:read
+      x-permission: monitoring:write
       requestBody:
         content:
           application/json: {schema: {$ref: "#/components/schemas/AlertRuleRequest"}}

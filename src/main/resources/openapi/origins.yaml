@@ -246,7 +246,7 @@ components:
             Why the origin is in safe mode, which blocks writes and deletes; otherwise null
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
           description: Conditions that restrict the origin's use, independent of its health
       required:
         [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
@@ -352,7 +352,7 @@ components:
             Why the origin is in safe mode, which blocks writes and deletes; otherwise null
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -586,7 +586,7 @@ components:
         forced_until: {type: [string, "null"], format: date-time}
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

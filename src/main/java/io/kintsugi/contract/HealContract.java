@@ -29,6 +29,10 @@ public final class HealContract {
   public static final Topic<DamageReported> DAMAGE_REPORTED =
       new Topic<>("heal.event.damage-reported.v1", DamageReported.class);
 
+  /// Published when an emergency repair is aborted after `emergency_heal_timeout` and starts over.
+  public static final Topic<EmergencyTimedOut> EMERGENCY_TIMED_OUT =
+      new Topic<>("heal.event.emergency-timed-out.v1", EmergencyTimedOut.class);
+
   /// Queues an object for verification and repair. Fails with INVALID_REQUEST for a bad retry
   /// count, NOT_FOUND for an unknown object, and UNAVAILABLE until the heal policy has been loaded.
   public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
@@ -80,6 +84,8 @@ public final class HealContract {
       @Nullable HealResult result,
       @Nullable String reason,
       Instant at) {}
+
+  public record EmergencyTimedOut(long taskId, Instant at) {}
 
   public record DamageReported(HealCause cause, int segments) {}
 

@@ -67,7 +67,10 @@ final class ConditionCollector {
   private final RuntimeEnvironment env;
   private final MetricsCollector collector;
   private final Duration pollInterval;
+
+  /// The epoch stands for no failure, which must be distinguishable from missing data.
   private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
+
   private Map<String, Boolean> services = Map.of();
   private @Nullable List<OriginState> fileOrigins;
   private @Nullable Map<String, Instant> bucketCreationTimes;
@@ -85,6 +88,8 @@ final class ConditionCollector {
   }
 
   void start() {
+    env.bus()
+        .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
     poll(this::pollServices);
     poll(this::pollScans);
     poll(this::pollHealRequests);
@@ -148,6 +153,7 @@ final class ConditionCollector {
     return request(ScanContract.LIST_SCANS, new ListScans(null, null, max))
         .onSuccess(list -> {
           var deepScan = requireNonNullElse(lastDeepScan, Instant.EPOCH);
+          recordFailure("scan", Instant.EPOCH);
           for (var scan : list.scans()) {
             if (scan.status() == ScanState.FAILED) {
               recordFailure("scan", scan.ended());
@@ -161,7 +167,10 @@ final class ConditionCollector {
 
   private Future<?> pollHealRequests() {
     return request(HealContract.LIST_HEALS, new ListHeals(HealStatus.FAILED, null, RECENT_TASKS))
-        .onSuccess(page -> page.requests().forEach(heal -> recordFailure("heal", heal.ended())));
+        .onSuccess(page -> {
+          recordFailure("heal", Instant.EPOCH);
+          page.requests().forEach(heal -> recordFailure("heal", heal.ended()));
+        });
   }
 
   private void recordFailure(String taskType, @Nullable Instant ended) {
@@ -174,9 +183,11 @@ final class ConditionCollector {
     return a.isAfter(b) ? a : b;
   }
 
+  /// Omits disabled origins, which are down on purpose.
   private List<OriginState> origins() {
     var all = new ArrayList<>(collector.origins());
     all.addAll(requireNonNullElse(fileOrigins, List.of()));
+    all.removeIf(origin -> origin.flags().contains(OriginState.DISABLED));
     return all;
   }
 

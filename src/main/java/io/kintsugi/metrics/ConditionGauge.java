@@ -10,7 +10,7 @@ enum ConditionGauge {
   NODE_UP("1 if the node is alive"),
   OBJECTS_DEGRADED("Objects that survive fewer losses than their bucket's layout should"),
   HEAL_STALLED("1 if heal tasks are queued and none has completed for two minutes"),
-  TASK_FAILURE_AGE_SECONDS("Time since a scan or a heal request last failed"),
+  TASK_FAILURE_AGE_SECONDS("Time since a scan or heal last failed, or since 1970 if none has"),
   VERIFICATION_AGE_SECONDS("Time since the least recently verified data was read in full");
 
   private final String help;

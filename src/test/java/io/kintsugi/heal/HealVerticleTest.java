@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
@@ -36,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
@@ -463,8 +465,11 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+    var timeouts = new CopyOnWriteArrayList<HealContract.EmergencyTimedOut>();
+    services.env().bus().subscribe(HealContract.EMERGENCY_TIMED_OUT, timeouts::add);
     var completion =
         heal(stored, HealMode.EMERGENCY, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(timeouts).isNotEmpty();
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
   }

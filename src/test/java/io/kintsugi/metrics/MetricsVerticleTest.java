@@ -9,10 +9,16 @@ import io.kintsugi.contract.GcContract.GcReport;
 import io.kintsugi.contract.GcContract.OriginGcReport;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealStats;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.AggregateSeries;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scrape;
+import io.kintsugi.contract.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.MetricsContract.SeriesValue;
 import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
@@ -21,10 +27,12 @@ import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.model.Aggregation;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
@@ -262,6 +270,63 @@ class MetricsVerticleTest {
     var exported = Pattern.compile("# TYPE kintsugi_(\\w+)").matcher(text).results();
     assertThat(Files.readString(Path.of("docs/reference/metrics.md")))
         .contains(exported.map(match -> "`" + match.group(1) + "`").toList());
+  }
+
+  @Test
+  void exportsConditionsOfBuiltInRules() {
+    registerFakeSources();
+    var verticles =
+        Stream.of("heal:deployed", "gc:deployed", "cache:failed")
+            .map(entry -> entry.split(":", -1))
+            .map(entry -> new VerticleState(entry[0], "", 1, "", true, entry[1]))
+            .toList();
+    bus.handle(
+        MemberContract.GET_NODE,
+        _ ->
+            Future.succeededFuture(
+                new NodeInfo("node-1", "1", AT, true, false, verticles, Map.of())));
+    bus.handle(
+        HealContract.STATUS,
+        _ -> Future.succeededFuture(new SubsystemStatus("heal", RunState.STOPPED, AT, null)));
+    bus.handle(
+        CatalogContract.LIST_BUCKETS, _ -> Future.succeededFuture(new BucketList(List.of())));
+    deploy();
+    String[] expected = {
+      "kintsugi_origin_up{node=\"node-1\",origin=\"disk-2\"} 0",
+      "kintsugi_origin_used_ratio{node=\"node-1\",origin=\"disk-1\"} 0.6",
+      "kintsugi_service_up{service=\"heal\"} 1",
+      "kintsugi_service_up{service=\"gc\"} 0",
+      "kintsugi_service_up{service=\"cache\"} 0",
+      "kintsugi_objects_degraded 7",
+      "kintsugi_heal_stalled 1",
+      "kintsugi_verification_age_seconds "
+    };
+    assertThat(scrapeUntil(expected)).contains(expected);
+    assertThat(aggregate("verification_age_seconds")).isGreaterThan(300 * 86_400.0);
+
+    healOne();
+    assertThat(scrapeUntil("kintsugi_heal_stalled 0")).contains("kintsugi_heal_stalled 0");
+    queue = new HealQueueStats(1, 0, 0, 0, queue.completed(), 1);
+    assertThat(scrapeUntil("kintsugi_heal_queue_due 1")).contains("kintsugi_heal_stalled 0");
+
+    bus.publish(
+        HealContract.EMERGENCY_TIMED_OUT, new HealContract.EmergencyTimedOut(1, Instant.now()));
+    assertThat(pollUntil(() -> aggregate("task_failure_age_seconds"), age -> age < 60))
+        .isLessThan(60);
+  }
+
+  /// Returns the lowest current value of the metric, once it has been sampled.
+  private double aggregate(String metric) {
+    var request =
+        new AggregateSeries(List.of(new SeriesSelector(metric, Map.of(), Aggregation.LAST, 0)));
+    return pollUntil(
+            () ->
+                bus.request(MetricsContract.AGGREGATE_SERIES, request).await().values().getFirst(),
+            values -> !values.isEmpty())
+        .stream()
+        .mapToDouble(SeriesValue::value)
+        .min()
+        .orElseThrow();
   }
 
   @Test

@@ -45,7 +45,7 @@ class AlertsIT {
     entries.getJsonObject("alert").put("config", JsonObject.of("evaluationMillis", 100));
     var file = Files.writeString(data.resolve("verticles.json"), verticles.encode());
     webhook = new WebhookReceiver();
-    disks = SmallDisks.mount(data.resolve("origins"), DISKS, DISK_BYTES);
+    disks = SmallDisks.mount(data.resolve("origins"), DISKS + 1, DISK_BYTES);
     node = disks.startNode(data, DISKS, 256 << 10, "--verticles", file.toString());
     cli("channels add hook --type webhook --endpoint " + webhook.url());
     cli("buckets add drill --layout 2+1");
@@ -159,6 +159,7 @@ class AlertsIT {
     Files.move(hidden, marker);
     check(1);
     webhook.awaitAccepted("firing: Origin disk-1 is down", "resolved: Origin disk-1 is down");
+    cli("rules set OriginDown --for 30s");
   }
 
   @Test
@@ -174,6 +175,38 @@ class AlertsIT {
     assertThat(cli("rules").out()).contains("max(jvm_threads_live_threads, 30s) > 1");
     cli("rules remove Threads");
     webhook.awaitAccepted("firing: Busy", "resolved: Busy");
+  }
+
+  @Test
+  void disabledOriginIsNotReportedAsDown() throws Exception {
+    var path = disks.mountPoint(DISKS + 1);
+    node.rest()
+        .post(
+            "/api/v1/origins",
+            JsonObject.of("id", "spare", "origin_type", "local", "path", path.toString()).encode());
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> cli("rules test OriginDown").out().contains("0 of 4 series"));
+    node.rest().patch("/api/v1/origins/spare", "{\"enabled\":false}");
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> cli("rules test OriginDown").out().contains("0 of 3 series"));
+    assertThat(cli("rules history origin_up").out()).contains("origin=disk-1");
+  }
+
+  @Test
+  void restoreBringsBackRulesChannelsAndAlerts() {
+    cli("rules add Saved --metric objects_total --above 1000.5");
+    var id = cli("alerts add Saved --json").json().path("id").asText();
+    webhook.awaitAccepted("firing: Saved");
+    var backup = data.resolve("backup");
+    cli("backup " + backup);
+    cli("rules remove Saved");
+    cli("channels remove hook");
+    cli("restore " + backup);
+    assertThat(cli("rules show Saved").out()).contains("1000.5");
+    cli("alerts resolve " + id);
+    webhook.awaitAccepted("firing: Saved", "resolved: Saved");
   }
 
   @Test

@@ -10,9 +10,14 @@ import java.util.function.Function;
 
 /// Runs transactions on the `alert` schema.
 public final class AlertStore {
-  /// The timeout frees the lock if its holder is paused or cut off.
+  /// The timeout frees the locks if their holder is paused or cut off. A restore locks the tables
+  /// in alphabetical order, so taking `alert` first rules out a deadlock with it.
   private static final String LOCK =
-      "SET LOCAL idle_in_transaction_session_timeout = '20s'; LOCK TABLE rule IN EXCLUSIVE MODE";
+      """
+      SET LOCAL idle_in_transaction_session_timeout = '20s';
+      LOCK TABLE alert IN ROW EXCLUSIVE MODE;
+      LOCK TABLE rule IN EXCLUSIVE MODE
+      """;
 
   /// The repositories, bound to one transaction.
   public record Repositories(

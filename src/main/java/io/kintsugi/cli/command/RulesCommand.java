@@ -4,9 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
+import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.math.MathContext;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -20,6 +23,7 @@ import picocli.CommandLine.Parameters;
 @Command(name = "rules", mixinStandardHelpOptions = true, description = "Manages alert rules.")
 public final class RulesCommand extends Subcommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/monitoring/rules";
+  private static final int MAX_POINTS = 1_000;
 
   static final class RuleOptions {
     @Parameters(paramLabel = "RULE")
@@ -232,6 +236,40 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
     var data = api().get("/api/v1/monitoring/metric-names");
     return root()
         .print(data, () -> data.path("names").forEach(name -> out().println(name.asText())));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Summarizes a metric's recent values, to help choose a threshold.")
+  int history(
+      @Parameters(paramLabel = "METRIC") String metric,
+      @Option(
+              names = "--period",
+              paramLabel = "DURATION",
+              description = "At most 24h (default: 1h).")
+          @Nullable String period,
+      @Option(names = "--rate", description = "Shows a counter's increase per second.")
+          boolean rate) {
+    var query =
+        new QueryString()
+            .add("metric", metric)
+            .add("period", period)
+            .add("rate", rate)
+            .add("points", MAX_POINTS);
+    var data = api().get("/api/v1/monitoring/series" + query);
+    var table = new TextTable("SERIES", "MIN", "MAX", "LAST");
+    for (var series : data.path("series")) {
+      var values = series.path("points").valueStream().map(point -> point.path(1)).toList();
+      if (!values.isEmpty()) {
+        var order = Comparator.comparingDouble(JsonNode::doubleValue);
+        table.row(
+            MonitoringOutput.labels(series.path("labels")),
+            number(Collections.min(values, order)),
+            number(Collections.max(values, order)),
+            number(values.getLast()));
+      }
+    }
+    return printTable(data, table);
   }
 
   private static String rulePath(String name) {

@@ -140,7 +140,7 @@ public final class OriginContract {
   /// @param domain the failure domain; no two shards of a segment share one
   /// @param reason a human-readable explanation if the origin is not healthy
   /// @param safeModeReason why shard writes and deletions are blocked, or null if they are not
-  /// @param flags any of `hung`, `full`, `read-only`, `misconfigured` and `draining`
+  /// @param flags any of `hung`, `full`, `read-only`, `misconfigured`, `draining` and `disabled`
   /// @param device the device that stores a shard origin, or null if unknown
   /// @param node the node that hosts the origin, or null if there is none
   /// @param zone the zone label of that node, or null
@@ -172,6 +172,7 @@ public final class OriginContract {
     public static final String READ_ONLY = "read-only";
     public static final String MISCONFIGURED = "misconfigured";
     public static final String DRAINING = "draining";
+    public static final String DISABLED = "disabled";
 
     public OriginState {
       // Older nodes send no flags.

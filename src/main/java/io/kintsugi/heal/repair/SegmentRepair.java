@@ -1,6 +1,7 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.common.BackgroundThrottle;
+import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.HealOutcome;
@@ -376,6 +377,10 @@ public final class SegmentRepair {
         Duration.ofMillis(policy.emergencyHealTimeoutMillis()),
         () -> {
           LOG.warn("Emergency heal pass timed out task={}", claim.task().taskId());
+          env.bus()
+              .publish(
+                  HealContract.EMERGENCY_TIMED_OUT,
+                  new HealContract.EmergencyTimedOut(claim.task().taskId(), env.clock().instant()));
           reconstructor.abort();
         });
   }

@@ -244,6 +244,9 @@ final class OriginRegistryEntry {
   private OriginState undeployedState(OriginDefinition definition) {
     var reason = definition.enabled() ? "the origin has not started yet" : "the origin is disabled";
     var flags = new ArrayList<String>();
+    if (!definition.enabled()) {
+      flags.add(OriginState.DISABLED);
+    }
     var failure = peerReport == null ? deployFailure : peerReport.startFailure();
     if (failure != null) {
       flags.add(OriginState.MISCONFIGURED);
