@@ -65,6 +65,7 @@
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-mail-client</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-sql-client-templates</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-pg-client</artifactId></dependency>
+    <dependency><groupId>io.vertx</groupId><artifactId>vertx-hazelcast</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-micrometer-metrics</artifactId></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId><version>${micrometer.version}</version></dependency>
     <dependency><groupId>com.ongres.scram</groupId><artifactId>scram-client</artifactId><version>3.4</version></dependency>

@@ -12,4 +12,7 @@
   <logger name="com.hierynomus" level="off"/>
   <!-- The bridge logs a client's bad message or lost connection as a server error. -->
   <logger name="io.vertx.ext.web.handler.sockjs" level="off"/>
+  <!-- PeerMonitor reports unreachable nodes once, instead of at every connection attempt. -->
+  <logger name="com.hazelcast" level="error"/>
+  <logger name="io.vertx.core.eventbus.impl.clustered" level="error"/>
 </configuration>

@@ -1,5 +1,8 @@
 package io.kintsugi;
 
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.cluster.NodeMembership;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.SecretFile;
@@ -20,6 +23,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.DataDirectoryLock;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.web.HttpServerRegistry;
 import io.kintsugi.web.tracing.OtlpTracing;
@@ -57,6 +61,9 @@ final class KintsugiNode {
   private static final Duration SLOW_START_WARNING_INTERVAL = Duration.ofSeconds(90);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(8);
 
+  private static final List<String> CLUSTER_VERTICLES =
+      List.of("catalog", "origin", "policy", "member");
+
   private record Deployment(String name, String id) {}
 
   private final NodeConfig config;
@@ -66,6 +73,7 @@ final class KintsugiNode {
 
   private final @Nullable DataDirectoryLock lock;
   private final @Nullable EmbeddedPgServer postgres;
+  private final NodeMembership membership;
   private final Vertx vertx;
   private boolean journalEnabled;
   private boolean stopping;
@@ -76,7 +84,9 @@ final class KintsugiNode {
       NodeConfig config,
       @Nullable DataDirectoryLock lock,
       @Nullable EmbeddedPgServer postgres,
+      NodeMembership membership,
       Vertx vertx) {
+    this.membership = membership;
     this.config = config;
     this.lock = lock;
     this.postgres = postgres;
@@ -89,6 +99,7 @@ final class KintsugiNode {
   /// @param cancelled aborts the startup when it completes
   static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
     var deploymentConfig = VerticleDeploymentConfig.read(config.verticlesFile());
+    requireClusterVerticles(config, deploymentConfig);
     createDataDirectory(config.dataDir());
     boolean embedded = config.postgresUri() == null;
     // The embedded server acquires the lock itself.
@@ -102,13 +113,16 @@ final class KintsugiNode {
       if (postgres != null) {
         postgres.startWatchdog();
       }
+
       var tracer = OtlpTracing.createTracerFactory(config.node(), BuildVersion.TEXT);
-      node =
-          new KintsugiNode(
-              config,
-              lock,
-              postgres,
-              Vertx.builder().with(vertxOptions()).withTracer(tracer).build());
+      
+      var membership =
+          new NodeMembership(
+              config, BuildVersion.TEXT, PgConnectionConfig.parse(requireNonNull(uri)), cancelled);
+      membership.checkDatabase();
+      var vertx = membership.startVertx(Vertx.builder().withTracer(tracer), vertxOptions());
+ node = new KintsugiNode(config, lock, postgres, membership, vertx);
+      membership.checkPeers(vertx);
       node.enableTls();
       node.deployAll(deploymentConfig, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
@@ -121,6 +135,17 @@ final class KintsugiNode {
         release(lock, postgres);
       }
       throw e;
+    }
+  }
+
+  private static void requireClusterVerticles(
+      NodeConfig config, VerticleDeploymentConfig verticles) {
+    var names = verticles.entries().stream().map(VerticleDeploymentConfig.Entry::name).toList();
+    if (config.cluster() != null
+        && !(names.containsAll(CLUSTER_VERTICLES) && names.getFirst().equals("catalog"))) {
+      throw new StartupException(
+          "%s must begin with catalog and include %s, which every cluster node runs"
+              .formatted(config.verticlesFile(), CLUSTER_VERTICLES));
     }
   }
 
@@ -262,8 +287,11 @@ final class KintsugiNode {
   }
 
   private void deployAll(VerticleDeploymentConfig deploymentConfig, Future<Void> cancelled) {
+    // In a cluster, another node may run the journal.
     journalEnabled =
-        deploymentConfig.entries().stream().anyMatch(entry -> entry.name().equals("journal"));
+        config.cluster() != null
+            || deploymentConfig.entries().stream()
+                .anyMatch(entry -> entry.name().equals("journal"));
     publishStates(false);
     if (SecretFile.isReadableByOthers(keyFile(config))) {
       LOG.warn("Cluster key is readable by other users; run chmod 600 {}", keyFile(config));
@@ -274,7 +302,13 @@ final class KintsugiNode {
         ensureClusterKey();
       }
       deploy(entry, cancelled);
+      if (entry.name().equals("catalog")) {
+        ensureClusterKey();
+        // Exiting waits for the shutdown hook, which needs the event loops.
+        membership.register(vertx, () -> Thread.ofPlatform().start(() -> System.exit(1)));
+      }
     }
+    membership.markReady(vertx);
     publishStates(true);
   }
 
@@ -501,6 +535,9 @@ final class KintsugiNode {
   void stop() {
     while (!deployments.isEmpty()) {
       var deployment = deployments.pop();
+      if (deployment.name().equals("catalog")) {
+        membership.deregister();
+      }
       try {
         vertx.undeploy(deployment.id()).await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException | RuntimeException e) {

@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.config.CertsCommand;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.NodeOptions;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
 /// Entry point of the server process. `dev` (the default) and `serve` run a node until SIGTERM or
-/// Ctrl-C; `config check` only validates the settings.
+/// Ctrl-C; `config check` only validates the settings, and `certs` issues cluster certificates.
 public final class Main {
   private static final long STARTUP_CANCEL_TIMEOUT_SECONDS = 25;
 
@@ -37,6 +38,9 @@ public final class Main {
 
   private static int run(String[] args) throws InterruptedException {
     var command = args.length == 0 || args[0].startsWith("-") ? "" : args[0];
+    if (command.equals("certs")) {
+      return new CommandLine(new CertsCommand()).execute(Arrays.copyOfRange(args, 1, args.length));
+    }
     boolean checkOnly = command.equals("config");
     if (checkOnly && (args.length == 1 || !args[1].equals("check"))) {
       System.err.println("Usage: kintsugi config check [the options and disks of serve]");

@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.vertx.core.http.ClientAuth;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -162,7 +163,9 @@ class ArchitectureTest {
         .dependOnClassesThat(
             resideInAnyPackage("io.vertx.ext.web..", "io.vertx.core.http..")
                 // The SQL client throws this when its pool is exhausted.
-                .and(not(type(ConnectionPoolTooBusyException.class))))
+                .and(not(type(ConnectionPoolTooBusyException.class)))
+// Also configures TLS on the event bus.
+.and(not(type(ClientAuth.class))))
         .check(CODE);
   }
 

@@ -7,7 +7,9 @@ import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.DurabilityReportQuery;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.catalog.changelog.VerdictFollower;
 import io.kintsugi.catalog.cluster.LeaseRepository;
+import io.kintsugi.catalog.cluster.NodeRepository;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
@@ -56,6 +58,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogPackContract;
@@ -82,6 +85,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -118,6 +122,10 @@ public final class CatalogVerticle extends VerticleBase {
   private static final Map<String, String> COMMIT_SETTINGS =
       Map.of("plan_cache_mode", "force_generic_plan", "random_page_cost", "1.1");
 
+  /// Ends the transactions of a paused or disconnected node, whose locks would block all writers.
+  private static final Map<String, String> CLUSTER_SETTINGS =
+      Map.of("idle_in_transaction_session_timeout", "8s");
+
   private static final int DEFAULT_POOL_SIZE = 8;
 
   /// Commit batches run serially.
@@ -142,6 +150,7 @@ public final class CatalogVerticle extends VerticleBase {
 
   private final List<Pool> pools = new ArrayList<>();
   private final CatalogRollbackDetector rollbackDetector = new CatalogRollbackDetector();
+  private boolean clustered;
 
   @Override
   public Future<?> start() {
@@ -183,9 +192,13 @@ public final class CatalogVerticle extends VerticleBase {
       int size,
       Map<String, String> settings,
       Duration idleTimeout) {
+    var allSettings = new HashMap<>(settings);
+    if (clustered) {
+      allSettings.putAll(CLUSTER_SETTINGS);
+    }
     var pool =
         PgPoolFactory.open(
-            vertx, connectionConfig, size, settings, idleTimeout, this::checkNewConnection);
+            vertx, connectionConfig, size, allSettings, idleTimeout, this::checkNewConnection);
     pools.add(pool);
     return pool;
   }
@@ -211,6 +224,7 @@ public final class CatalogVerticle extends VerticleBase {
 
   private Future<Void> registerHandlers(PgConnectionConfig connectionConfig, JsonObject config) {
     var env = VertxEnvironment.of(vertx, config);
+    clustered = env.bus().isClustered();
     int size = config.getInteger("poolSize", DEFAULT_POOL_SIZE);
     var idleTimeout =
         Duration.ofMillis(config.getLong("silenceMillis", DEFAULT_IDLE_TIMEOUT_MILLIS));
@@ -269,14 +283,14 @@ public final class CatalogVerticle extends VerticleBase {
     dispatcher.handle(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, owners::list);
     dispatcher.handle(CatalogDirectoryContract.CLAIM_ORIGINS, owners::claim);
     registerTrees(dispatcher, db);
-    var leases = registerLeases(dispatcher, connectionConfig, config);
-    return origins
-        .initializeCluster()
-        .compose(_ -> leases.releaseAllOf(env.node()))
-        .compose(_ -> env.bus().registered());
+    registerLeases(dispatcher, connectionConfig, config);
+    if (clustered) {
+      new VerdictFollower(env, fence, rollbackDetector).start();
+    }
+    return origins.initializeCluster().compose(_ -> env.bus().registered());
   }
 
-  private LeaseRepository registerLeases(
+  private void registerLeases(
       CatalogDispatcher dispatcher, PgConnectionConfig connectionConfig, JsonObject config) {
     var lease =
         Duration.ofMillis(config.getLong("singletonLeaseMillis", DEFAULT_SINGLETON_LEASE_MILLIS));
@@ -286,7 +300,10 @@ public final class CatalogVerticle extends VerticleBase {
     var leases = new LeaseRepository(db, lease.toMillis());
     dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, leases::acquire);
     dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, leases::release);
-    return leases;
+    var nodes = new NodeRepository(db);
+    dispatcher.handle(CatalogNodeContract.RENEW_NODE, nodes::renew);
+    dispatcher.handle(CatalogNodeContract.LIST_NODE_ROWS, nodes::list);
+    dispatcher.handle(CatalogNodeContract.DROP_NODE, nodes::drop);
   }
 
   private static void registerOriginRegistry(

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param s3Port S3 port; 0 picks a free port
 /// @param grpcPort gRPC port, or null if none is configured; 0 picks a free port
 /// @param tls null if the listeners use plain HTTP
+/// @param cluster null for a single node
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
 ///   [#DEV_SECRET_KEY] applies in development mode
 /// @param postgresUri external database, or null to run the embedded server
@@ -42,6 +43,7 @@ public record NodeConfig(
     @Nullable Integer grpcPort,
     @Nullable TlsConfig tls,
     ShutdownConfig shutdown,
+    @Nullable ClusterConfig cluster,
     SuppliedSecrets secrets,
     String s3AccessKey,
     @Nullable Secret s3Secret,

@@ -36,6 +36,9 @@ public sealed class NodeOptions permits ServeOptions {
   private static final int DEFAULT_CACHE_GB = 10;
   private static final int DEFAULT_METADATA_CACHE_MB = 100;
 
+  @Option(names = "--node", description = "Name of this node (KINTSUGI_NODE), default node-1.")
+  private @Nullable String node;
+
   @Option(names = "--data", description = "Data directory (KINTSUGI_DATA), default ./data.")
   private @Nullable String data;
 
@@ -52,6 +55,8 @@ public sealed class NodeOptions permits ServeOptions {
   private @Nullable String grpcPort;
 
   @Mixin private ListenerOptions listeners = new ListenerOptions();
+
+  @Mixin private ClusterOptions cluster = new ClusterOptions();
 
   @Option(
       names = "--postgres",
@@ -135,9 +140,10 @@ public sealed class NodeOptions permits ServeOptions {
       s3Secret = s3Secret.or(() -> s3SecretFile.map(path -> SecretFile.read(path).strip()));
       requireProductionS3Key(s3AccessKey.orElse(null), s3Secret.orElse(null));
     }
+    var nodeName = resolveString(node, env, "NODE", file.node(), "node-1");
     return new NodeConfig(
         mode(),
-        resolveString(null, env, "NODE", file.node(), "node-1"),
+        nodeName,
         dataDir,
         hosts,
         resolveInt(
@@ -157,6 +163,7 @@ public sealed class NodeOptions permits ServeOptions {
         resolveGrpcPort(env, getOrNull(server, TomlConfig.Server::grpcPort)),
         listeners.resolveTls(mode(), env, file, hosts, dataDir),
         ListenerOptions.resolveShutdown(mode(), env, file),
+        cluster.resolve(env, file, nodeName),
         SuppliedSecrets.resolve(env),
         s3AccessKey.orElse(NodeConfig.DEV_ACCESS_KEY),
         s3Secret.map(Secret::new).orElse(null),

@@ -81,7 +81,7 @@ public final class TlsCertificate {
   }
 
   /// Parses every certificate of the chain, to detect a partly written file, and returns the first.
-  private static X509Certificate parseCertificate(Path file, String pem) {
+  static X509Certificate parseCertificate(Path file, String pem) {
     var message = file + " is not a PEM certificate chain";
     // A combined file also contains the key, which the certificate parser would reject.
     var certificates = pem.replaceAll("(?s)-----BEGIN (?!CERTIFICATE).*?-----END [^-]*-----", "");
@@ -156,11 +156,20 @@ public final class TlsCertificate {
 
   /// Returns the SHA-256 fingerprint, in the format of `openssl x509 -fingerprint -sha256`.
   public String fingerprint() {
+    return fingerprint(certificate);
+  }
+
+  PrivateKey privateKey() {
+    return key;
+  }
+
+  static String fingerprint(X509Certificate certificate) {
     try {
       var digest = MessageDigest.getInstance("SHA-256").digest(certificate.getEncoded());
       return HexFormat.ofDelimiter(":").withUpperCase().formatHex(digest);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("Cannot hash the certificate " + file, e);
+      throw new IllegalStateException(
+          "Cannot hash the certificate " + certificate.getSubjectX500Principal(), e);
     }
   }
 

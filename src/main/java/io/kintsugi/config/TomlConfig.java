@@ -29,6 +29,7 @@ record TomlConfig(
     @Nullable Server server,
     @Nullable Tls tls,
     @Nullable Shutdown shutdown,
+    @Nullable Cluster cluster,
     @Nullable S3 s3,
     @Nullable Postgres postgres,
     @Nullable Log log,
@@ -41,7 +42,8 @@ record TomlConfig(
     @Nullable List<OriginTable> origins) {
   static final TomlConfig EMPTY =
       new TomlConfig(
-          null, null, null, null, null, null, null, null, null, null, null, null, null, null, null);
+          null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
+          null);
 
   record Server(
       @Nullable List<String> hosts,
@@ -60,6 +62,15 @@ record TomlConfig(
 
   record Shutdown(
       @Nullable String delay, @JsonProperty("drain_timeout") @Nullable String drainTimeout) {}
+
+  record Cluster(
+      @Nullable String address,
+      @JsonProperty("bus_port") @Nullable Integer busPort,
+      @Nullable List<String> peers,
+      @Nullable String certs,
+      @JsonProperty("peer_timeout") @Nullable String peerTimeout) {
+    static final Cluster EMPTY = new Cluster(null, null, null, null, null);
+  }
 
   record S3(
       @JsonProperty("access_key") @Nullable String accessKey,

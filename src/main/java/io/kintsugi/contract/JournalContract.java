@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -20,20 +21,40 @@ public final class JournalContract {
   /// Responds once every change committed before the request is durable on enough origins.
   /// Idempotent; fails with TIMEOUT after 10 seconds.
   public static final RpcMethod<SyncJournal, JournalSynced> SYNC =
-      new RpcMethod<>("journal.call.sync.v1", SyncJournal.class, JournalSynced.class, 10_000);
+      new RpcMethod<>("journal.call.sync.v1", SyncJournal.class, JournalSynced.class, 10_000)
+          .singleton();
 
   /// Updates the membership files and responds once the origins that are not draining hold the
   /// whole journal. Idempotent; the work continues after a TIMEOUT.
   public static final RpcMethod<RepairJournal, EmptyResponse> REPAIR =
-      new RpcMethod<>("journal.call.repair.v1", RepairJournal.class, EmptyResponse.class, 25_000);
+      new RpcMethod<>("journal.call.repair.v1", RepairJournal.class, EmptyResponse.class, 25_000)
+          .singleton();
 
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
-      new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
+      new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class)
+          .singleton();
 
   /// Starts rebuilding the catalog from the origins; poll [#GET_JOURNAL] for progress. Fails with
   /// CONFLICT if the catalog is in use or a rebuild is running.
   public static final RpcMethod<StartRebuild, JournalView> START_REBUILD =
-      new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
+      new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class)
+          .singleton();
+
+  /// Polled by the catalog of every cluster node, which adopts the fence state.
+  public static final RpcMethod<GetVerdict, Verdict> GET_VERDICT =
+      new RpcMethod<>("journal.call.get-verdict.v1", GetVerdict.class, Verdict.class, 2_000);
+
+  /// Requests the result of comparing the catalog with the journal.
+  ///
+  /// @param rollbackReason a rollback of the database that the caller has detected, or null. It
+  ///   fences the catalog
+  public record GetVerdict(@Nullable String rollbackReason) {}
+
+  /// The result of [GetVerdict].
+  ///
+  /// @param node the node that runs the journal
+  /// @param fence null until that node has completed its first comparison
+  public record Verdict(String node, @Nullable FenceState fence) {}
 
   public record RepairJournal() {}
 

@@ -14,13 +14,13 @@ public final class OutageContract {
       new Topic<>("heal.event.outages-changed.v1", OutageReport.class);
 
   public static final RpcMethod<GetOutages, OutageReport> GET_OUTAGES =
-      new RpcMethod<>("heal.call.get-outages.v1", GetOutages.class, OutageReport.class);
+      new RpcMethod<>("heal.call.get-outages.v1", GetOutages.class, OutageReport.class).singleton();
 
   /// Marks a down origin as lost without waiting for `rebuild_after`, or clears the mark.
   /// Idempotent. Fails with CONFLICT when marking an origin that is up, and with NOT_FOUND for an
   /// unknown origin.
   public static final RpcMethod<SetLost, OutageReport> SET_LOST =
-      new RpcMethod<>("heal.call.set-lost.v1", SetLost.class, OutageReport.class);
+      new RpcMethod<>("heal.call.set-lost.v1", SetLost.class, OutageReport.class).singleton();
 
   public record GetOutages() {}
 

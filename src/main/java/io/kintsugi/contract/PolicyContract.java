@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
@@ -17,7 +18,11 @@ import org.jspecify.annotations.Nullable;
 public final class PolicyContract {
   /// Carries all policies. Published after every change and after the policies are loaded.
   public static final Topic<Policies> POLICIES_CHANGED =
-      new Topic<>("policy.event.policies-changed.v1", Policies.class);
+      new Topic<>("policy.event.policies-changed.v1", Policies.class).local();
+
+  /// Tells the other nodes to reload the policies. Each then publishes [#POLICIES_CHANGED].
+  public static final Topic<EmptyResponse> POLICIES_SAVED =
+      new Topic<>("policy.event.policies-saved.v1", EmptyResponse.class);
 
   public static final RpcMethod<GetPolicies, Policies> GET_POLICIES =
       new RpcMethod<>("policy.call.get-policies.v1", GetPolicies.class, Policies.class);

@@ -27,18 +27,18 @@ public final class ScanContract {
   /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad strategy or limit, and
   /// with NOT_FOUND for an unknown bucket.
   public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
-      new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
+      new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class).singleton();
 
   public static final RpcMethod<ScanId, ScanStatus> GET_SCAN =
-      new RpcMethod<>("scan.call.get-scan.v1", ScanId.class, ScanStatus.class);
+      new RpcMethod<>("scan.call.get-scan.v1", ScanId.class, ScanStatus.class).singleton();
   public static final RpcMethod<ListScans, ScanList> LIST_SCANS =
-      new RpcMethod<>("scan.call.list-scans.v1", ListScans.class, ScanList.class);
+      new RpcMethod<>("scan.call.list-scans.v1", ListScans.class, ScanList.class).singleton();
   public static final RpcMethod<ScanId, ScanStatus> PAUSE_SCAN =
-      new RpcMethod<>("scan.call.pause-scan.v1", ScanId.class, ScanStatus.class);
+      new RpcMethod<>("scan.call.pause-scan.v1", ScanId.class, ScanStatus.class).singleton();
   public static final RpcMethod<ScanId, ScanStatus> RESUME_SCAN =
-      new RpcMethod<>("scan.call.resume-scan.v1", ScanId.class, ScanStatus.class);
+      new RpcMethod<>("scan.call.resume-scan.v1", ScanId.class, ScanStatus.class).singleton();
   public static final RpcMethod<ScanId, ScanStatus> CANCEL_SCAN =
-      new RpcMethod<>("scan.call.cancel-scan.v1", ScanId.class, ScanStatus.class);
+      new RpcMethod<>("scan.call.cancel-scan.v1", ScanId.class, ScanStatus.class).singleton();
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "scan.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);

@@ -26,13 +26,15 @@ public final class TreeMaintenanceContract {
   /// Starts verifying a tree now, and starts a mirror pass if its policy enables mirroring. A
   /// running verification continues. Responds without waiting for completion.
   public static final RpcMethod<VerifyTree, MaintenanceStatus> VERIFY_TREE =
-      new RpcMethod<>("federation.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class);
+      new RpcMethod<>("federation.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class)
+          .singleton();
 
   public static final RpcMethod<GetMaintenanceStatus, MaintenanceStatus> GET_MAINTENANCE_STATUS =
       new RpcMethod<>(
-          "federation.call.get-maintenance-status.v1",
-          GetMaintenanceStatus.class,
-          MaintenanceStatus.class);
+              "federation.call.get-maintenance-status.v1",
+              GetMaintenanceStatus.class,
+              MaintenanceStatus.class)
+          .singleton();
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "federation.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);

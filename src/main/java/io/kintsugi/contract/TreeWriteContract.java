@@ -25,17 +25,23 @@ public final class TreeWriteContract {
   /// (`what=origins`, with a reason per origin) if too few replicas can be written. The previous
   /// content then remains, unless the message says that the new content was published.
   public static final RpcMethod<PutEntry, StoredEntry> PUT_ENTRY =
-      new RpcMethod<>("federation.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
+      new RpcMethod<>("federation.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000)
+          .singleton();
 
   /// Deletes keys. Each key succeeds or fails independently; deleting an absent key succeeds.
   public static final RpcMethod<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
       new RpcMethod<>(
-          "federation.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
+              "federation.call.delete-entries.v1",
+              DeleteEntries.class,
+              DeletedEntries.class,
+              600_000)
+          .singleton();
 
   /// Lists the writes and deletes that have not reached every origin yet.
   public static final RpcMethod<ListWriteIntents, WriteIntentList> LIST_PENDING =
       new RpcMethod<>(
-          "federation.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class);
+              "federation.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class)
+          .singleton();
 
   /// Event: a key changed.
   public record EntryChanged(String bucket, String key, EntryChange change) {}

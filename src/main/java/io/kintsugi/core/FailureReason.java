@@ -23,7 +23,7 @@ public enum FailureReason {
   JOURNAL("journal"),
   KEY("key"),
   KEY_FILE("keyFile"),
-  LEASE("lease"),
+  LEASE("lease"), NODE("node"),
   ORIGIN("origin"),
   PART("part"),
   PATH("path"),

@@ -1,6 +1,7 @@
 package io.kintsugi.federation;
 
 import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
@@ -30,9 +31,13 @@ import io.kintsugi.federation.write.WriteIntentReplayer;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /// Serves federated buckets (trees), which merge the plain files of several origins into one
 /// namespace.
+///
+/// Every node serves reads. Writes and maintenance run on one node at a time, because they exclude
+/// each other through an in-memory queue per key.
 ///
 /// Configuration:
 /// - `hashBytesPerSecond`: per-origin limit for background hashing (50 MB/s; 0 means unlimited)
@@ -44,6 +49,8 @@ public final class FederationVerticle extends VerticleBase {
   private static final long MAINTENANCE_TICK_MILLIS = 5_000;
   private static final long STALL_TIMEOUT_MILLIS = 3_000;
   private static final long METADATA_BYTES = 100_000_000;
+
+  private @Nullable SingletonRunner writer;
 
   @Override
   public Future<?> start() {
@@ -68,17 +75,6 @@ public final class FederationVerticle extends VerticleBase {
         new TreeMetadataCache(env.clock(), config().getLong("metadataBytes", METADATA_BYTES));
     var metadataService = new TreeMetadataService(locator, reader, offlineCache, metadataCache);
 
-    var syncClient = new FileSyncClient(env);
-    // Serializes changes per "tree/key" on this node. The catalog serializes them across nodes.
-    var keyQueue = new KeyedSerialExecutor();
-    var synchronizer =
-        new ReplicaSynchronizer(env, registry, locator, replicaVerifier, syncClient, keyQueue);
-    var verifier = new TreeVerifier(env, registry, origins, replicaVerifier, metadataLoader);
-    var healer =
-        new ReplicaHealer(
-            env, registry, origins, locator, replicaVerifier, syncClient, corruptReplicas);
-    new TreeMaintenanceHandler(env, registry, verifier, healer, corruptReplicas, synchronizer)
-        .register();
     var bus = env.bus();
     bus.handle(TreeContract.PUT_TREE, registry::put);
     bus.handle(TreeContract.GET_TREE, request -> registry.find(request.name()));
@@ -102,16 +98,49 @@ public final class FederationVerticle extends VerticleBase {
     bus.subscribe(
         TreeWriteContract.ENTRY_CHANGED,
         event -> metadataCache.invalidateKey(event.bucket(), event.key()));
-    registerWriteHandlers(env, registry, origins, locator, keyQueue, metadataCache);
+    long tickMillis = config().getLong("maintenanceTickMillis", MAINTENANCE_TICK_MILLIS);
+    var runner =
+        new SingletonRunner(
+            env,
+            "tree-writer",
+            term -> {
+              var syncClient = new FileSyncClient(term);
+              var keyQueue = new KeyedSerialExecutor();
+              var synchronizer =
+                  new ReplicaSynchronizer(
+                      term, registry, locator, replicaVerifier, syncClient, keyQueue);
+              var verifier =
+                  new TreeVerifier(term, registry, origins, replicaVerifier, metadataLoader);
+              var healer =
+                  new ReplicaHealer(
+                      term,
+                      registry,
+                      origins,
+                      locator,
+                      replicaVerifier,
+                      syncClient,
+                      corruptReplicas);
+              new TreeMaintenanceHandler(
+                      term, registry, verifier, healer, corruptReplicas, synchronizer)
+                  .register();
+              registerWriteHandlers(term, registry, origins, locator, keyQueue, metadataCache);
+              verifier.start(tickMillis);
+              healer.start();
+              synchronizer.start(tickMillis);
+              return Future.succeededFuture();
+            });
+    writer = runner;
     return Future.all(origins.start(), registry.start())
         .compose(_ -> bus.registered())
-        .onSuccess(_ -> {
-          long tickMillis = config().getLong("maintenanceTickMillis", MAINTENANCE_TICK_MILLIS);
-          verifier.start(tickMillis);
-          healer.start();
+        .compose(_ -> {
           corruptReplicas.start(tickMillis);
-          synchronizer.start(tickMillis);
+          return runner.start();
         });
+  }
+
+  @Override
+  public Future<?> stop() {
+    return writer == null ? Future.succeededFuture() : writer.stop();
   }
 
   private static void registerWriteHandlers(

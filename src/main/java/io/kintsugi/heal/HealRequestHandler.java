@@ -19,6 +19,7 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 
 /// Validates and handles the calls of [HealContract] and [OutageContract].
@@ -55,9 +56,14 @@ final class HealRequestHandler {
         request -> bus.request(CatalogHealContract.LIST_HEAL_TASKS, request));
     bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
     bus.handle(HealContract.GET_HEAL_STATS, this::getStats);
+  }
+
+  /// Registers the calls that only the planning node handles.
+  Future<Void> registerPlanning(MessageBus bus) {
     bus.handle(
         OutageContract.GET_OUTAGES, _ -> Future.succeededFuture(scheduler.outages().report()));
     bus.handle(OutageContract.SET_LOST, scheduler.outages()::setLost);
+    return bus.registered();
   }
 
   private Future<HealRequest> requestHeal(RequestHeal request) {

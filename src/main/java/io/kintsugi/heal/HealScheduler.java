@@ -52,6 +52,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -115,7 +116,8 @@ final class HealScheduler {
   private long shardsRepaired;
   private long bytesRepaired;
 
-  HealScheduler(RuntimeEnvironment env, KeyRing keys) {
+  /// @param planning whether this node currently plans for the cluster
+  HealScheduler(RuntimeEnvironment env, KeyRing keys, BooleanSupplier planning) {
     this.env = env;
     this.keys = keys;
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
@@ -123,8 +125,10 @@ final class HealScheduler {
     batchClaimPolicy = new BatchClaimPolicy(env);
     retryTrigger = new HealRetryTrigger(env, this::wake);
     throttle = new BackgroundThrottle(env);
-    rebalancer = new RebalanceCoordinator(env, this::wake, () -> running.isEmpty() && !isStopped());
-    outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved);
+    rebalancer =
+        new RebalanceCoordinator(
+            env, this::wake, () -> running.isEmpty() && !isStopped(), planning);
+    outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved, planning);
     memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
     commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
     lastCheck = env.clock().instant();

@@ -1,12 +1,15 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.contract.JournalContract.GetJournal;
+import io.kintsugi.contract.JournalContract.GetVerdict;
 import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.SyncJournal;
+import io.kintsugi.contract.JournalContract.Verdict;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
@@ -72,6 +75,7 @@ final class JournalCoordinator {
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
   private Set<String> uncheckedOrigins = Set.of();
 
+  private boolean verdictReached;
   private boolean rechecking;
   private boolean maintaining;
   private boolean originsChanged;
@@ -87,7 +91,27 @@ final class JournalCoordinator {
 
   /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
-    return checkConsistency();
+    if (!env.bus().isClustered()) {
+      return checkConsistency();
+    }
+    // The origins may not show a rollback that a node detected from its own commits.
+    return env.bus()
+        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .map(JournalState::fence)
+        .compose(fence ->
+            checkConsistency(result ->
+                result.isConsistent() && fence.code() == FenceCode.BEHIND
+                    ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
+                    : result));
+  }
+
+  Future<Verdict> verdict(GetVerdict request) {
+    var rollbackReason = request.rollbackReason();
+    if (rollbackReason != null && consistency.isConsistent()) {
+      fenceAfterRollback(rollbackReason);
+    }
+    var fence = verdictReached ? new FenceState(consistency.code(), consistency.reason()) : null;
+    return Future.succeededFuture(new Verdict(env.node(), fence));
   }
 
   private Future<?> checkConsistency() {
@@ -98,7 +122,10 @@ final class JournalCoordinator {
     // Record the file sizes first, so that writes the inventory misses are detected later.
     var writerBaseline = writerDetector.check();
     var inventory = new JournalInventoryLoader(env, keys, false).load();
-    var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    // Read the state last, so that it includes every inventoried change even if other nodes commit.
+    var state =
+        inventory.compose(_ ->
+            env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState()));
     return Future.all(inventory, state, writerBaseline)
         .compose(_ ->
             divergenceDetector
@@ -148,6 +175,7 @@ final class JournalCoordinator {
   }
 
   Future<?> setFence(CatalogConsistencyResult result) {
+    verdictReached = true;
     consistency = result;
     return env.bus()
         .request(
@@ -227,9 +255,13 @@ final class JournalCoordinator {
       LOG.debug("Journal sync failed", cause);
       return;
     }
+    fenceAfterRollback(failure.text());
+  }
+
+  private void fenceAfterRollback(String reason) {
     replicator.pause();
-    var behind = new CatalogConsistencyResult(FenceCode.BEHIND, failure.text(), null);
-    consistency = new CatalogConsistencyResult(FenceCode.UNEXAMINED, failure.text(), null);
+    var behind = new CatalogConsistencyResult(FenceCode.BEHIND, reason, null);
+    consistency = new CatalogConsistencyResult(FenceCode.UNEXAMINED, reason, null);
     setFence(consistency).onComplete(_ -> recheckAfterRollback(behind));
   }
 

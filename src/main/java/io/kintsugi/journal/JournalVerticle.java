@@ -1,8 +1,16 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
@@ -16,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 /// Starts the journal. It is deployed after the catalog and the origins but before their users,
 /// because the catalog stays fenced until it has been compared with the journal.
 ///
+/// One node runs the journal at a time. The catalogs of the others follow its verdict.
+///
 /// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
 /// between snapshots, and `tendMillis` is the maintenance interval.
 public final class JournalVerticle extends VerticleBase {
@@ -25,7 +35,10 @@ public final class JournalVerticle extends VerticleBase {
   private static final long DEFAULT_SNAPSHOT_BYTES = 64L * 1024 * 1024;
   private static final long DEFAULT_MAINTENANCE_MILLIS = 30_000;
 
-  private @Nullable JournalCoordinator journal;
+  /// After this time a node starts with a fenced catalog instead of waiting for another's verdict.
+  private static final long VERDICT_WAIT_MILLIS = 30_000;
+
+  private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
@@ -37,32 +50,53 @@ public final class JournalVerticle extends VerticleBase {
         .map(content ->
             KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip())))
         .compose(keys -> {
-          var coordinator =
-              new JournalCoordinator(
-                  env, keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
-          journal = coordinator;
-          var bus = env.bus();
-          bus.handle(JournalContract.SYNC, coordinator::sync);
-          bus.handle(JournalContract.REPAIR, coordinator::repair);
-          bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
-          bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
-          bus.handle(JournalContract.STATUS, coordinator::status);
-          bus.subscribe(
-              CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
-          bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
-          env.every(POLL_INTERVAL, coordinator::poll);
-          var maintenanceInterval =
-              Duration.ofMillis(config().getLong("tendMillis", DEFAULT_MAINTENANCE_MILLIS));
-          env.every(maintenanceInterval, coordinator::runMaintenance);
-          return bus.registered().compose(_ -> coordinator.start());
+          var started = new SingletonRunner(env, "journal", term -> startJournal(term, keys));
+          runner = started;
+          return started
+              .start()
+              .compose(_ -> started.isActive() ? Future.succeededFuture() : awaitVerdict(env));
         });
+  }
+
+  private static Future<Void> awaitVerdict(RuntimeEnvironment env) {
+    return RetryPolicy.runWithDeadline(
+            env,
+            VERDICT_WAIT_MILLIS,
+            () -> true,
+            () ->
+                env.bus()
+                    .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+                    .<Void>compose(state ->
+                        state.fence().code() == FenceCode.UNEXAMINED
+                            ? Future.failedFuture(
+                                KintsugiException.of(FailureCode.UNAVAILABLE, "No verdict yet"))
+                            : Future.succeededFuture()))
+        .otherwiseEmpty();
+  }
+
+  private Future<?> startJournal(LeaseTerm env, KeyRing keys) {
+    var coordinator =
+        new JournalCoordinator(
+            env, keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
+    env.onEnd(coordinator::stop);
+    var bus = env.bus();
+    bus.handle(JournalContract.SYNC, coordinator::sync);
+    bus.handle(JournalContract.REPAIR, coordinator::repair);
+    bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
+    bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
+    bus.handle(JournalContract.GET_VERDICT, coordinator::verdict);
+    bus.handle(JournalContract.STATUS, coordinator::status);
+    bus.subscribe(CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
+    bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
+    env.every(POLL_INTERVAL, coordinator::poll);
+    var maintenanceInterval =
+        Duration.ofMillis(config().getLong("tendMillis", DEFAULT_MAINTENANCE_MILLIS));
+    env.every(maintenanceInterval, coordinator::runMaintenance);
+    return bus.registered().compose(_ -> coordinator.start());
   }
 
   @Override
   public Future<?> stop() {
-    if (journal != null) {
-      journal.stop();
-    }
-    return Future.succeededFuture();
+    return runner == null ? Future.succeededFuture() : runner.stop();
   }
 }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -26,6 +27,8 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -39,8 +42,11 @@ import org.slf4j.LoggerFactory;
 final class PolicyManager {
   private static final Logger LOG = LoggerFactory.getLogger(PolicyManager.class);
 
+  private static final Duration CONCURRENT_START_DELAY = Duration.ofSeconds(2);
+
   private final RuntimeEnvironment env;
   private @Nullable Policies policies;
+  private boolean refreshQueued;
   private Future<?> lastUpdate = Future.succeededFuture();
 
   PolicyManager(RuntimeEnvironment env) {
@@ -49,13 +55,50 @@ final class PolicyManager {
 
   /// Loads the policies from the catalog and saves defaults for any that are missing.
   Future<Void> load() {
+    return loadRows()
+        // A node that is starting at the same time may have saved the defaults first.
+        .recover(cause -> env.bus().isClustered() ? loadAfterDelay() : Future.failedFuture(cause))
+        .compose(_ -> remapHealPriorities())
+        .recover(PolicyManager::ignoreIfFenced);
+  }
+
+  private Future<Void> loadAfterDelay() {
+    var elapsed = Promise.<Void>promise();
+    env.after(CONCURRENT_START_DELAY, elapsed::complete);
+    return elapsed.future().compose(_ -> loadRows());
+  }
+
+  private Future<Void> loadRows() {
     var bus = env.bus();
     return bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
         .compose(cluster ->
             bus.request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
-                .compose(rows -> applyRows("ahm-" + cluster.clusterId().substring(0, 8), rows)))
-        .compose(_ -> remapHealPriorities())
-        .recover(PolicyManager::ignoreIfFenced);
+                .compose(rows -> applyRows("ahm-" + cluster.clusterId().substring(0, 8), rows)));
+  }
+
+  /// Picks up changes by other nodes, after the updates that are already queued.
+  void scheduleRefresh() {
+    if (!refreshQueued) {
+      refreshQueued = true;
+      lastUpdate =
+          lastUpdate.transform(_ -> {
+            refreshQueued = false;
+            return refresh();
+          });
+    }
+  }
+
+  private Future<Void> refresh() {
+    if (!env.bus().isClustered()) {
+      return Future.succeededFuture();
+    }
+    var before = policies;
+    return loadRows()
+        .onSuccess(_ -> {
+          if (!policies().equals(before)) {
+            publish();
+          }
+        });
   }
 
   private Future<Void> applyRows(String systemId, PolicyRows rows) {
@@ -170,6 +213,7 @@ final class PolicyManager {
   private Future<Policies> enqueueUpdate(Supplier<Future<Policies>> change) {
     var update =
         lastUpdate
+            .transform(_ -> refresh())
             .transform(_ -> runCatching(change))
             .recover(cause -> reloadAfterFailure(KintsugiException.from(cause)));
     lastUpdate = update;
@@ -198,6 +242,7 @@ final class PolicyManager {
         next.scan().version(),
         next.heal().version(),
         next.system().status());
+    env.bus().publish(PolicyContract.POLICIES_SAVED, new EmptyResponse());
     publish();
     return Future.succeededFuture(next);
   }

@@ -5,9 +5,13 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import java.time.Duration;
 
 /// Loads the policies and registers the [PolicyContract] handlers.
 public final class PolicyVerticle extends VerticleBase {
+  /// Compensates for lost events from other nodes.
+  private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(5);
+
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
@@ -17,6 +21,10 @@ public final class PolicyVerticle extends VerticleBase {
         .compose(_ -> {
           var bus = env.bus();
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, manager::onFenceChanged);
+          if (bus.isClustered()) {
+            bus.subscribe(PolicyContract.POLICIES_SAVED, _ -> manager.scheduleRefresh());
+            env.every(REFRESH_INTERVAL, manager::scheduleRefresh);
+          }
           bus.handle(PolicyContract.GET_POLICIES, manager::get);
           bus.handle(PolicyContract.CHANGE_SCAN_POLICY, manager::changeScan);
           bus.handle(PolicyContract.CHANGE_HEAL_POLICY, manager::changeHeal);

@@ -1,30 +1,35 @@
 package io.kintsugi.scan;
 
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
 
-/// Starts the scan service: its coordinator, request handler and verifier of external changes.
+/// Starts the scan service: its coordinator, request handler and verifier of external changes. One
+/// node runs it at a time; shards are verified on the nodes that own them.
 public final class ScanVerticle extends VerticleBase {
-  private @Nullable ScanCoordinator coordinator;
+  private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var newCoordinator = new ScanCoordinator(env);
-    coordinator = newCoordinator;
-    new ScanRequestHandler(env, newCoordinator).register();
-    new ExternalChangeVerifier(env).start();
-    newCoordinator.start();
-    return env.bus().registered();
+    runner =
+        new SingletonRunner(VertxEnvironment.of(vertx, config()), "scan", ScanVerticle::startScans);
+    return runner.start();
+  }
+
+  private static Future<?> startScans(LeaseTerm term) {
+    var coordinator = new ScanCoordinator(term);
+    term.onEnd(coordinator::stop);
+    new ScanRequestHandler(term, coordinator).register();
+    new ExternalChangeVerifier(term).start();
+    coordinator.start();
+    return Future.succeededFuture();
   }
 
   @Override
   public Future<?> stop() {
-    if (coordinator != null) {
-      coordinator.stop();
-    }
-    return Future.succeededFuture();
+    return runner == null ? Future.succeededFuture() : runner.stop();
   }
 }

@@ -47,12 +47,7 @@ public final class SchemaMigrator {
     } catch (FlywayException failure) {
       for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
         if (cause instanceof SQLException sqlException && isConnectionFailure(sqlException)) {
-          throw new DatabaseSetupException(
-              Code.UNREACHABLE,
-              "Cannot connect to " + address + ": " + sqlException.getMessage(),
-              "Check that the server is running and that the host, user, password and database are"
-                  + " correct (--postgres, KINTSUGI_POSTGRES).",
-              failure);
+          throw unreachable(address, sqlException, failure);
         }
       }
       throw new DatabaseSetupException(
@@ -62,6 +57,17 @@ public final class SchemaMigrator {
               + " Kintsugi.",
           failure);
     }
+  }
+
+  /// Describes a failure to connect.
+  public static DatabaseSetupException unreachable(
+      PgConnectionConfig address, SQLException reason, Exception cause) {
+    return new DatabaseSetupException(
+        Code.UNREACHABLE,
+        "Cannot connect to " + address + ": " + reason.getMessage(),
+        "Check that the server is running and that the host, user, password and database are"
+            + " correct (--postgres, KINTSUGI_POSTGRES).",
+        cause);
   }
 
   /// Matches connection and authentication errors, an unknown database, too many connections and a

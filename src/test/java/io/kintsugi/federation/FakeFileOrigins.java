@@ -1,5 +1,6 @@
 package io.kintsugi.federation;
 
+import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -143,7 +144,7 @@ public final class FakeFileOrigins {
   FakeFileOrigins(RuntimeEnvironment env) {
     this.env = env;
     var bus = env.bus();
-    bus.handle(OriginFileReadContract.LIST_FILE_ORIGINS, _ -> Future.succeededFuture(states()));
+    new FakeLeases().register(bus); bus.handle(OriginFileReadContract.LIST_FILE_ORIGINS, _ -> Future.succeededFuture(states()));
     bus.handle(
         CatalogTreeContract.LOAD_TREES,
         _ ->

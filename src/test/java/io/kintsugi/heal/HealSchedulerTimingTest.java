@@ -51,7 +51,7 @@ class HealSchedulerTimingTest {
       var real = VertxEnvironment.of(vertx, new JsonObject());
       var simulated = new SimulatedTime(real);
       time = simulated;
-      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY));
+      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), () -> true);
       scheduler = newScheduler;
       newScheduler.start();
       return real.bus().registered();

@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import java.util.Objects;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.sql.TestPostgres;
@@ -29,7 +30,7 @@ import java.util.stream.Stream;
 /// For fast startup it uses a template database, and only the C1 compiler without the Vector API
 /// unless `-Dkintsugi.node=product` is set. [DemoIT] covers an unmodified start from scratch.
 public final class RunningNode implements AutoCloseable {
-  private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
+  private static final Pattern READY = Pattern.compile("^ready(?: http=(\\S+))?(?: s3=(\\S+))?$");
   private static final long START_SECONDS = 180;
   private static final int LOG_LINES = 200;
   private static final List<String> FAST_START_OPTIONS =
@@ -74,8 +75,7 @@ public final class RunningNode implements AutoCloseable {
     if (!all.contains("--http-port")) {
       all.addAll(List.of("--http-port", "0", "--s3-port", "0"));
     }
-    installDatabase(data);
-    return registerAndAwait(new RunningNode(data, commandPrefix, all));
+    if (!all.contains("--postgres")) { installDatabase(data); } return registerAndAwait(new RunningNode(data, commandPrefix, all));
   }
 
   /// The option does not apply to restarts.
@@ -179,7 +179,7 @@ public final class RunningNode implements AutoCloseable {
         log.add(line);
         var match = READY.matcher(line);
         if (match.find()) {
-          readyFuture.complete(new String[] {match.group(1), match.group(2)});
+          readyFuture.complete(new String[] {Objects.toString(match.group(1), ""), Objects.toString(match.group(2), "")});
         }
       }
     } catch (IOException e) {

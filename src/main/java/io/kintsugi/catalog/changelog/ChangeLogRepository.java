@@ -17,6 +17,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -35,6 +36,9 @@ public final class ChangeLogRepository {
 
   /// Changes within this window share one notification. They are journaled within a second.
   private static final Duration NOTIFY_DELAY = Duration.ofMillis(200);
+
+  /// How long the journal may take to move to another node.
+  private static final long TAKEOVER_MILLIS = 18_000;
 
   private static final String STATE =
       "SELECT c.cluster_id, k.seq, (SELECT coalesce(min(h.seq), k.seq + 1) FROM change h),"
@@ -148,8 +152,12 @@ public final class ChangeLogRepository {
     if (!journalEnabled) {
       return Future.succeededFuture(response);
     }
-    return env.bus()
-        .request(JournalContract.SYNC, new SyncJournal())
+    long retryMillis = env.bus().isClustered() ? TAKEOVER_MILLIS : 0;
+    return RetryPolicy.runWithDeadline(
+            env,
+            retryMillis,
+            () -> true,
+            () -> env.bus().request(JournalContract.SYNC, new SyncJournal()))
         .map(_ -> {
           CrashPoint.JOURNAL_SYNCED.hit();
           return response;

@@ -89,13 +89,6 @@ public final class LeaseRepository {
     return db.query(RELEASE, request.name(), request.holder()).map(new EmptyResponse());
   }
 
-  /// Frees the leases of a node's previous process, so that a restart need not wait for them.
-  public Future<?> releaseAllOf(String node) {
-    return db.query(
-        "UPDATE lease SET lease_until = '-infinity', holder = '' WHERE starts_with(holder, $1)",
-        node + "/");
-  }
-
   /// Checks the epoch and blocks a takeover until the transaction ends. Must be the first statement
   /// of a transaction that depends on the lease.
   public static Future<Void> requireEpoch(SqlConnection tx, String name, long epoch) {

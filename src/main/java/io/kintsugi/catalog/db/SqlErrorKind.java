@@ -57,7 +57,7 @@ enum SqlErrorKind {
     return switch (state) {
       case "40001", "40P01" -> TRANSACTION_CONFLICT;
       case "23505" -> UNIQUE_VIOLATION;
-      case "57P01", "57P02" -> CONNECTION_LOST;
+      case "57P01", "57P02", "25P03" -> CONNECTION_LOST;
       // Caused by a full disk or a failover.
       case READ_ONLY -> UNAVAILABLE;
       default ->

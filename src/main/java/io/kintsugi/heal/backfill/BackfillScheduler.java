@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import java.util.HashSet;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
@@ -57,17 +58,22 @@ final class BackfillScheduler {
     }
   }
 
-  /// @param origins all origins of the pool
-  /// @param onNeededCount receives the number of independent failures before any task is queued
-  Future<RebuildCounts> queueRebuilds(
-      List<String> outOrigins,
-      List<OriginState> origins,
-      List<CandidateOrigin> candidates,
-      IntConsumer onNeededCount) {
+  /// Counts the independent failures among the out origins that hold a shard available nowhere else.
+///
+/// @param origins all origins of the pool
+Future<Integer> countNeeded(List<String> outOrigins, List<OriginState> origins) {
     return env.bus()
         .request(CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(outOrigins))
-        .compose(needed -> {
-          int count = OutagePolicy.countFailures(needed.originIds(), origins);
+        .map(needed -> OutagePolicy.countFailures(needed.originIds(), origins));
+  }
+
+  /// @param onNeededCount receives the result of [#countNeeded] before any task is queued
+  Future<RebuildCounts> queueRebuilds(
+      List<String> outOrigins,
+      List<OriginState> origins, List<CandidateOrigin> candidates,
+      IntConsumer onNeededCount) {
+    return countNeeded(outOrigins, origins)
+        .compose(count -> {
           onNeededCount.accept(count);
           return count == 0
               ? Future.succeededFuture(RebuildCounts.NONE)

@@ -38,6 +38,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,6 +49,8 @@ import org.slf4j.LoggerFactory;
 ///
 /// [OutagePolicy] decides when an origin is down, out or recovered. A sweep is one pass over all
 /// segments that queues the resulting heal tasks.
+///
+/// In a cluster only the planning node does this. The others follow the outages that it stores.
 public final class OutageMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(OutageMonitor.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
@@ -69,6 +72,7 @@ public final class OutageMonitor {
   private final RuntimeEnvironment env;
   private final Runnable onTasksQueued;
   private final Predicate<String> removed;
+  private final BooleanSupplier planning;
   private final BackfillScheduler backfillScheduler;
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
@@ -90,6 +94,7 @@ public final class OutageMonitor {
   private boolean neededCountValid;
 
   private boolean loaded;
+  private boolean following;
   private boolean checking;
   private boolean sweeping;
   private boolean closed;
@@ -98,7 +103,13 @@ public final class OutageMonitor {
   private record SweepInputs(Set<String> outOrigins, Set<String> usable, long rebuildAfterMillis) {}
 
   /// @param removed matches origins that were removed from the pool
-  public OutageMonitor(RuntimeEnvironment env, Runnable onTasksQueued, Predicate<String> removed) {
+  /// @param planning whether this node currently plans for the cluster
+  public OutageMonitor(
+      RuntimeEnvironment env,
+      Runnable onTasksQueued,
+      Predicate<String> removed,
+      BooleanSupplier planning) {
+    this.planning = planning;
     this.env = env;
     this.onTasksQueued = onTasksQueued;
     this.removed = removed;
@@ -110,6 +121,14 @@ public final class OutageMonitor {
     env.bus()
         .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
     env.every(CHECK_INTERVAL, this::checkOrigins);
+    env.bus()
+        .subscribe(
+            OutageContract.OUTAGES_CHANGED,
+            _ -> {
+              if (following) {
+                checkOrigins();
+              }
+            });
     checkOrigins();
   }
 
@@ -204,15 +223,67 @@ public final class OutageMonitor {
       return Future.succeededFuture();
     }
     checking = true;
-    return (loaded ? Future.<Void>succeededFuture() : loadState())
-        .compose(_ -> env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()))
-        .compose(response -> classifyOrigins(response.origins()))
+    return (planning.getAsBoolean() ? plan() : followPlanner())
         .onComplete(_ -> checking = false)
         .recover(cause -> {
           LOG.debug(
               "Failed to check origins for outages error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
+  }
+
+  private Future<Void> plan() {
+    if (following) {
+      following = false;
+      loaded = false;
+      lastSweepInputs = null;
+      trimsDue = true;
+    }
+    return (loaded ? Future.<Void>succeededFuture() : loadState())
+        .compose(_ -> env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()))
+        .compose(response -> classifyOrigins(response.origins()));
+  }
+
+  private Future<Void> followPlanner() {
+    if (!following) {
+      following = true;
+      neededCountValid = false;
+      observed = Map.of();
+      blockReason.update(BackfillScheduler.RebuildCounts.NONE, List.of());
+    }
+    var list = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    return list.compose(
+            _ -> env.bus().request(CatalogOutageContract.LIST_OUTAGES, new ListOutages()))
+        .compose(rows -> {
+          var previouslyOut = outOrigins();
+          origins = list.result().origins();
+          cacheOutages(rows);
+          loaded = true;
+          states = OutagePolicy.storedStates(storedOutages.values());
+          var out = outOrigins();
+          neededCountValid &= out.equals(previouslyOut);
+          return neededCountValid || out.isEmpty()
+              ? Future.succeededFuture()
+              : backfillScheduler
+                  .countNeeded(List.copyOf(out), origins)
+                  .onSuccess(this::onNeededCount)
+                  .mapEmpty();
+        });
+  }
+
+  private void onNeededCount(int needed) {
+    blockReason.setNeededOrigins(needed);
+    neededCountValid = true;
+  }
+
+  private Set<String> outOrigins() {
+    var out = new TreeSet<String>();
+    states.forEach((id, state) -> {
+      if (state.isOut()) {
+        out.add(id);
+      }
+    });
+    return out;
   }
 
   private Future<Void> loadState() {
@@ -310,12 +381,7 @@ public final class OutageMonitor {
     if (sweeping) {
       return;
     }
-    var outOrigins = new TreeSet<String>();
-    states.forEach((id, state) -> {
-      if (state.isOut()) {
-        outOrigins.add(id);
-      }
-    });
+    var outOrigins = outOrigins();
     var usable = new HashSet<String>();
     origins.stream().filter(this::isUsable).forEach(origin -> usable.add(origin.id()));
     var inputs = new SweepInputs(outOrigins, usable, currentPolicy.effectiveRebuildAfterMillis());
@@ -404,14 +470,7 @@ public final class OutageMonitor {
             .toList();
     var outOrigins = List.copyOf(inputs.outOrigins());
     return backfillScheduler
-        .queueRebuilds(
-            outOrigins,
-            origins,
-            candidates,
-            needed -> {
-              blockReason.setNeededOrigins(needed);
-              neededCountValid = true;
-            })
+        .queueRebuilds(outOrigins, origins, candidates, this::onNeededCount)
         .map(counts -> {
           updateBlockReason(counts, outOrigins);
           return null;

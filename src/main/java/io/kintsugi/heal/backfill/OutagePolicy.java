@@ -110,6 +110,16 @@ final class OutagePolicy {
             .count();
   }
 
+  /// Returns the states that the planning node has stored.
+  static Map<String, OutageState> storedStates(Collection<Outage> outages) {
+    var states = new TreeMap<String, OutageState>();
+    outages.forEach(outage -> {
+      var outState = outage.markedLost() ? OutageState.LOST : OutageState.OUT;
+      states.put(outage.originId(), outage.out() ? outState : OutageState.DOWN);
+    });
+    return states;
+  }
+
   private static OutageState classify(
       HealPolicy policy, Availability availability, @Nullable Outage stored, Instant now) {
     if (availability.up()) {

@@ -63,6 +63,7 @@ public final class RebalanceCoordinator {
   private final RuntimeEnvironment env;
   private final Runnable onTasksQueued;
   private final BooleanSupplier idle;
+  private final BooleanSupplier planning;
   private Set<String> removed = Set.of();
   private Set<String> draining = Set.of();
 
@@ -83,8 +84,13 @@ public final class RebalanceCoordinator {
   private boolean closed;
 
   /// @param idle whether no heal is running
+  /// @param planning whether this node queues tasks. Otherwise it only tracks the origins' states
   public RebalanceCoordinator(
-      RuntimeEnvironment env, Runnable onTasksQueued, BooleanSupplier idle) {
+      RuntimeEnvironment env,
+      Runnable onTasksQueued,
+      BooleanSupplier idle,
+      BooleanSupplier planning) {
+    this.planning = planning;
     this.env = env;
     this.onTasksQueued = onTasksQueued;
     this.idle = idle;
@@ -165,7 +171,7 @@ public final class RebalanceCoordinator {
   /// Processes one page per check, which is still faster than the queued segments can be rebuilt.
   private Future<Void> sweepRemovedOrigins() {
     var now = env.clock().instant();
-    if (removed.isEmpty() || now.isBefore(nextRemovedSweepAt)) {
+    if (!planning.getAsBoolean() || removed.isEmpty() || now.isBefore(nextRemovedSweepAt)) {
       return Future.succeededFuture();
     }
     return env.bus()
@@ -196,6 +202,11 @@ public final class RebalanceCoordinator {
         running.stream()
             .filter(drain -> drain.originId().equals(CatalogRegistryContract.REBALANCE))
             .findFirst();
+    if (!planning.getAsBoolean()) {
+      blockedSegments = 0;
+      imbalance = PoolImbalance.BALANCED;
+      return Future.succeededFuture();
+    }
     if (draining.isEmpty()) {
       blockedSegments = 0;
     }

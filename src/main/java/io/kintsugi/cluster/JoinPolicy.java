@@ -1,0 +1,51 @@
+package io.kintsugi.cluster;
+
+import io.kintsugi.core.Pure;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Decides whether a starting node may use a database in which another node is registered.
+@Pure
+final class JoinPolicy {
+  private JoinPolicy() {}
+
+  /// Returns why `node` can never join `other`, even while that is stopped, or null.
+  static @Nullable String findPermanentConflict(NodeIdentity node, NodeIdentity other) {
+    // A single node's key is checked against the markers of its origins.
+    return node.isClustered() && !node.name().equals(other.name()) && node.keyId() != other.keyId()
+        ? "its cluster key differs from that of node %s. Give all nodes the same key."
+            .formatted(other.name())
+        : null;
+  }
+
+  /// Returns why `node` cannot start while `other` is running, or null.
+  static @Nullable String findConflict(NodeIdentity node, NodeIdentity other) {
+    // The starting node holds the lock on that data directory, so the other process has ended.
+    if (node.location().equals(other.location())) {
+      return null;
+    }
+    if (node.name().equals(other.name())) {
+      return "a node with this name is running at %s. Choose another name with --node."
+          .formatted(other.location());
+    }
+    if (!node.isClustered() || !other.isClustered()) {
+      return ("node %s at %s uses the same database. Nodes that share a database must all be started"
+              + " with --cluster-address.")
+          .formatted(other.name(), other.location());
+    }
+    if (!releaseSeries(node.version()).equals(releaseSeries(other.version()))) {
+      return "version %s is incompatible with version %s of node %s. Stop all nodes to upgrade."
+          .formatted(node.version(), other.version(), other.name());
+    }
+    return Objects.equals(node.authorityFingerprint(), other.authorityFingerprint())
+        ? null
+        : ("its certificate is from another authority than that of node %s. Issue it with 'kintsugi"
+                + " certs' in the cluster's directory.")
+            .formatted(other.name());
+  }
+
+  /// Returns the major and minor version. Patch releases change neither messages nor the schema.
+  private static String releaseSeries(String version) {
+    return version.replaceFirst("^([0-9]+\\.[0-9]+).*", "$1");
+  }
+}

@@ -1,0 +1,21 @@
+package io.kintsugi.cluster;
+
+import org.jspecify.annotations.Nullable;
+
+/// What a node records about itself in the database, for later nodes to compare with.
+///
+/// @param location the host name and data directory
+/// @param address the cluster address, or null for a single node
+/// @param keyId the public id of the cluster key
+/// @param authorityFingerprint identifies the certificate authority; null for a single node
+record NodeIdentity(
+    String name,
+    String location,
+    @Nullable String address,
+    String version,
+    int keyId,
+    @Nullable String authorityFingerprint) {
+  boolean isClustered() {
+    return address != null;
+  }
+}

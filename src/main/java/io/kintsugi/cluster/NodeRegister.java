@@ -1,0 +1,157 @@
+package io.kintsugi.cluster;
+
+import io.kintsugi.config.StartupException;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.sql.PgConnectionConfig;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Blocking access to the register of nodes during startup. Reading works before the schema is
+/// migrated, so a refused node leaves the database unchanged.
+final class NodeRegister implements AutoCloseable {
+  private static final String LIST =
+      """
+      SELECT name, location, address, version, key_id, ca_fingerprint, last_seen,
+             running AND last_seen > clock_timestamp() - interval '%d seconds'
+        FROM node ORDER BY name
+      """
+          .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
+
+  /// Removes single nodes that ran under another name. Frees the leases of the node's previous
+  /// process, so that a restart need not wait for them to expire.
+  private static final String REGISTER =
+      """
+      WITH new (name, location, address, version, key_id, ca_fingerprint) AS (
+        VALUES (?, ?, ?::text, ?, ?::integer, ?::text)
+      ), renamed AS (
+        DELETE FROM node n USING new
+         WHERE n.name <> new.name AND (n.address IS NULL OR n.location = new.location)
+        RETURNING n.name
+      ), freed AS (
+        UPDATE lease SET lease_until = '-infinity', holder = ''
+         WHERE split_part(holder, '/', 1) IN (SELECT name FROM new UNION SELECT name FROM renamed)
+      )
+      INSERT INTO node AS n (name, location, address, version, key_id, ca_fingerprint, generation,
+                             started, last_seen, running)
+      SELECT *, 1, clock_timestamp(), clock_timestamp(), true FROM new
+      ON CONFLICT (name) DO UPDATE
+         SET (location, address, version, key_id, ca_fingerprint, generation, started, last_seen,
+              running)
+           = (excluded.location, excluded.address, excluded.version, excluded.key_id,
+              excluded.ca_fingerprint, n.generation + 1, excluded.started, excluded.last_seen, true)
+      RETURNING generation
+      """;
+
+  /// A registered node.
+  ///
+  /// @param live whether it renewed its registration recently. It may have been killed since
+  record Entry(NodeIdentity node, OffsetDateTime lastSeen, boolean live) {}
+
+  private interface SqlWork<T> {
+    T run() throws SQLException;
+  }
+
+  private final PgConnectionConfig database;
+  private final Connection connection;
+
+  NodeRegister(PgConnectionConfig database) throws SQLException {
+    this.database = database;
+    connection = database.connect();
+  }
+
+  private <T> T run(SqlWork<T> work) {
+    try {
+      return work.run();
+    } catch (SQLException e) {
+      throw new StartupException(
+          "Cannot access the register of nodes in " + database + ": " + e.getMessage(), e);
+    }
+  }
+
+  private @Nullable String queryText(String sql) throws SQLException {
+    try (var statement = connection.createStatement();
+        var rows = statement.executeQuery(sql)) {
+      return rows.next() ? rows.getString(1) : null;
+    }
+  }
+
+  private boolean exists() throws SQLException {
+    return queryText("SELECT to_regclass('database_identity')") != null;
+  }
+
+  /// Returns null if the schema has not been created yet.
+  @Nullable String databaseId() {
+    var id = run(() -> exists() ? "" + queryText("SELECT database_id FROM database_identity") : "");
+    return id.isEmpty() ? null : id;
+  }
+
+  List<Entry> list() {
+    return run(() -> exists() ? readEntries() : List.<Entry>of());
+  }
+
+  private List<Entry> readEntries() throws SQLException {
+    try (var statement = connection.createStatement();
+        var rows = statement.executeQuery(LIST)) {
+      var entries = new ArrayList<Entry>();
+      while (rows.next()) {
+        var node =
+            new NodeIdentity(
+                rows.getString(1),
+                rows.getString(2),
+                rows.getString(3),
+                rows.getString(4),
+                rows.getInt(5),
+                rows.getString(6));
+        entries.add(new Entry(node, rows.getObject(7, OffsetDateTime.class), rows.getBoolean(8)));
+      }
+      return entries;
+    }
+  }
+
+  /// Starts a transaction that excludes other registrations, but not renewals, and lists the nodes.
+  List<Entry> lockAndList() {
+    return run(() -> {
+      connection.setAutoCommit(false);
+      queryText("SELECT set_config('idle_in_transaction_session_timeout', '8s', true)");
+      queryText("SELECT database_id FROM database_identity FOR UPDATE");
+      return readEntries();
+    });
+  }
+
+  /// Registers the node, ends the transaction of [#lockAndList] and returns the node's generation.
+  long commit(NodeIdentity node) {
+    return run(() -> {
+      try (var statement = connection.prepareStatement(REGISTER)) {
+        statement.setString(1, node.name());
+        statement.setString(2, node.location());
+        statement.setString(3, node.address());
+        statement.setString(4, node.version());
+        statement.setInt(5, node.keyId());
+        statement.setString(6, node.authorityFingerprint());
+        try (var rows = statement.executeQuery()) {
+          rows.next();
+          long generation = rows.getLong(1);
+          connection.setAutoCommit(true);
+          return generation;
+        }
+      }
+    });
+  }
+
+  /// Ends the transaction of [#lockAndList] without registering.
+  void unlock() {
+    run(() -> {
+      connection.setAutoCommit(true);
+      return true;
+    });
+  }
+
+  @Override
+  public void close() throws SQLException {
+    connection.close();
+  }
+}

@@ -1,0 +1,148 @@
+package io.kintsugi.config;
+
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.SecureRandom;
+import java.security.spec.ECGenParameterSpec;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Date;
+import java.util.List;
+import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
+import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.cert.X509v3CertificateBuilder;
+import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
+import org.bouncycastle.operator.OperatorCreationException;
+import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+
+/// The certificates with which a node authenticates on the event bus. Any certificate from the
+/// cluster's authority is accepted; it is not tied to a node's name or address.
+///
+/// @param authorityFingerprint the SHA-256 hash of the authority's certificate
+public record ClusterCertificates(
+    TlsCertificate node, String authorityPem, String authorityFingerprint) {
+  private static final Duration VALIDITY = Duration.ofDays(3650);
+  private static final Duration CLOCK_SKEW_ALLOWANCE = Duration.ofDays(1);
+  private static final int SERIAL_BITS = 127;
+
+  /// Reads a node's directory. Throws [StartupException] if its peers would reject the certificate.
+  public static ClusterCertificates load(Path directory) {
+    var node = read(directory, "node");
+    var authorityFile = directory.resolve("ca.pem");
+    var authorityPem = SecretFile.read(authorityFile);
+    var authority = TlsCertificate.parseCertificate(authorityFile, authorityPem);
+    try {
+      node.certificate().verify(authority.getPublicKey());
+    } catch (GeneralSecurityException e) {
+      throw new StartupException(
+          "The certificate %s was not issued by %s"
+              .formatted(directory.resolve("node.pem"), authorityFile),
+          e);
+    }
+    var problem = node.findValidityProblem(Instant.now());
+    if (problem.isPresent()) {
+      throw new StartupException(problem.get());
+    }
+    return new ClusterCertificates(node, authorityPem, TlsCertificate.fingerprint(authority));
+  }
+
+  private static TlsCertificate read(Path directory, String name) {
+    return TlsCertificate.read(
+        new TlsConfig(
+            directory.resolve(name + ".pem"), directory.resolve(name + ".key"), false, List.of()));
+  }
+
+  /// Writes a subdirectory for each node, creating the authority in `directory` on first use.
+  public static void issue(Path directory, List<String> nodes) {
+    nodes.forEach(ClusterOptions::requireValidNodeName);
+    try {
+      Files.createDirectories(directory);
+      if (Files.notExists(directory.resolve("ca.pem"))) {
+        createAuthority(directory);
+      }
+      var authority = read(directory, "ca");
+      for (var node : nodes) {
+        var nodeDirectory = Files.createDirectories(directory.resolve(node));
+        issue(authority, node, nodeDirectory);
+        SecretFile.write(
+            nodeDirectory.resolve("ca.pem"), SecretFile.read(directory.resolve("ca.pem")));
+      }
+    } catch (IOException | GeneralSecurityException | OperatorCreationException e) {
+      throw new StartupException("Cannot issue certificates in " + directory + ": " + e, e);
+    }
+  }
+
+  private static void createAuthority(Path directory)
+      throws IOException, GeneralSecurityException, OperatorCreationException {
+    var keys = generateKeys();
+    var name = new X500Name("O=Kintsugi, CN=Cluster " + newSerial().toString(16));
+    var builder =
+        builder(name, name, keys.getPublic())
+            .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
+            .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign));
+    write(directory, "ca", keys, builder, keys.getPrivate());
+  }
+
+  private static void issue(TlsCertificate authority, String node, Path directory)
+      throws IOException, GeneralSecurityException, OperatorCreationException {
+    var keys = generateKeys();
+    var issuer =
+        X500Name.getInstance(authority.certificate().getSubjectX500Principal().getEncoded());
+    var purposes =
+        new KeyPurposeId[] {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
+    var builder =
+        builder(issuer, new X500Name("O=Kintsugi, CN=" + node), keys.getPublic())
+            .addExtension(Extension.basicConstraints, true, new BasicConstraints(false))
+            .addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(purposes));
+    write(directory, "node", keys, builder, authority.privateKey());
+  }
+
+  private static KeyPair generateKeys() throws GeneralSecurityException {
+    var generator = KeyPairGenerator.getInstance("EC");
+    generator.initialize(new ECGenParameterSpec("secp256r1"));
+    return generator.generateKeyPair();
+  }
+
+  private static BigInteger newSerial() {
+    return new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
+  }
+
+  private static X509v3CertificateBuilder builder(
+      X500Name issuer, X500Name subject, PublicKey key) {
+    var validFrom = Instant.now().minus(CLOCK_SKEW_ALLOWANCE);
+    return new JcaX509v3CertificateBuilder(
+        issuer,
+        newSerial(),
+        Date.from(validFrom),
+        Date.from(validFrom.plus(VALIDITY)),
+        subject,
+        key);
+  }
+
+  private static void write(
+      Path directory,
+      String name,
+      KeyPair keys,
+      X509v3CertificateBuilder builder,
+      PrivateKey signer)
+      throws IOException, OperatorCreationException {
+    var certificate = builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(signer));
+    SecretFile.write(
+        directory.resolve(name + ".key"),
+        TlsCertificate.toPem("PRIVATE KEY", keys.getPrivate().getEncoded()));
+    SecretFile.write(
+        directory.resolve(name + ".pem"),
+        TlsCertificate.toPem("CERTIFICATE", certificate.getEncoded()));
+  }
+}

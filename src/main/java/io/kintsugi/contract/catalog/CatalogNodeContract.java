@@ -1,0 +1,59 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for the register of nodes. They are idempotent and work while the catalog is
+/// fenced.
+public final class CatalogNodeContract {
+  /// A node that has not renewed its registration for this long is no longer live.
+  public static final int NODE_EXPIRY_SECONDS = 10;
+
+  public static final RpcMethod<RenewNode, EmptyResponse> RENEW_NODE =
+      new RpcMethod<>("catalog.call.renew-node.v1", RenewNode.class, EmptyResponse.class, 2_000)
+          .local();
+  public static final RpcMethod<ListNodeRows, NodeRows> LIST_NODE_ROWS =
+      new RpcMethod<>("catalog.call.list-node-rows.v1", ListNodeRows.class, NodeRows.class);
+  public static final RpcMethod<DropNode, EmptyResponse> DROP_NODE =
+      new RpcMethod<>("catalog.call.drop-node.v1", DropNode.class, EmptyResponse.class);
+
+  /// Renews a registration. Fails with CONFLICT if the node was removed or a later process has
+  /// registered under its name.
+  ///
+  /// @param running false when the node is stopping
+  public record RenewNode(String name, long generation, boolean running) {}
+
+  public record ListNodeRows() {}
+
+  /// A registered node.
+  ///
+  /// @param address the cluster address, or null for a single node
+  /// @param live whether the node is running and has renewed its registration in time
+  /// @param leases the names of the leases that it holds
+  public record NodeRow(
+      String name,
+      @Nullable String address,
+      String version,
+      Instant started,
+      Instant lastSeen,
+      boolean live,
+      List<String> leases) {
+    public NodeRow {
+      leases = List.copyOf(leases);
+    }
+  }
+
+  public record NodeRows(List<NodeRow> rows) {
+    public NodeRows {
+      rows = List.copyOf(rows);
+    }
+  }
+
+  /// Deletes a node's registration. Fails with CONFLICT while the node is live.
+  public record DropNode(String name) {}
+
+  private CatalogNodeContract() {}
+}
