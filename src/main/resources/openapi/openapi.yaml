@@ -38,6 +38,7 @@ x-includes:
   - backup.yaml
   - dashboard.yaml
   - node.yaml
+  - cluster.yaml
 
 security:
   - bearerToken: []

@@ -115,13 +115,13 @@ final class KintsugiNode {
       }
 
       var tracer = OtlpTracing.createTracerFactory(config.node(), BuildVersion.TEXT);
-      
+
       var membership =
           new NodeMembership(
               config, BuildVersion.TEXT, PgConnectionConfig.parse(requireNonNull(uri)), cancelled);
       membership.checkDatabase();
       var vertx = membership.startVertx(Vertx.builder().withTracer(tracer), vertxOptions());
- node = new KintsugiNode(config, lock, postgres, membership, vertx);
+      node = new KintsugiNode(config, lock, postgres, membership, vertx);
       membership.checkPeers(vertx);
       node.enableTls();
       node.deployAll(deploymentConfig, cancelled);

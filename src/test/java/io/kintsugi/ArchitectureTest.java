@@ -1,6 +1,5 @@
 package io.kintsugi;
 
-import io.vertx.core.http.ClientAuth;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -19,6 +18,7 @@ import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Deployable;
+import io.vertx.core.http.ClientAuth;
 import io.vertx.core.http.ConnectionPoolTooBusyException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -164,8 +164,8 @@ class ArchitectureTest {
             resideInAnyPackage("io.vertx.ext.web..", "io.vertx.core.http..")
                 // The SQL client throws this when its pool is exhausted.
                 .and(not(type(ConnectionPoolTooBusyException.class)))
-// Also configures TLS on the event bus.
-.and(not(type(ClientAuth.class))))
+                // Also configures TLS on the event bus.
+                .and(not(type(ClientAuth.class))))
         .check(CODE);
   }
 

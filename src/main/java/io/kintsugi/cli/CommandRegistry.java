@@ -15,6 +15,7 @@ import io.kintsugi.cli.command.HealthCommand;
 import io.kintsugi.cli.command.KeysCommand;
 import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
+import io.kintsugi.cli.command.NodesCommand;
 import io.kintsugi.cli.command.OriginsCommand;
 import io.kintsugi.cli.command.PolicyCommand;
 import io.kintsugi.cli.command.PoolCommand;
@@ -56,6 +57,7 @@ final class CommandRegistry {
           TreesCommand.class,
           MountCommand.class,
           UnmountCommand.class,
+          NodesCommand.class,
           OriginsCommand.class,
           PoolCommand.class,
           ScanCommand.class,

@@ -14,7 +14,8 @@ import java.util.Map;
 /// Builds the Hazelcast configuration of a node.
 ///
 /// The open-source edition has neither TLS nor authentication. It therefore listens only on the
-/// configured private address, accepts no clients and limits Java deserialization to its own and basic JDK classes.
+/// configured private address, accepts no clients and limits Java deserialization to its own and
+/// basic JDK classes.
 final class HazelcastConfigFactory {
   private static final int CONNECT_TIMEOUT_SECONDS = 2;
 
@@ -58,12 +59,14 @@ final class HazelcastConfigFactory {
         .setImplementation(
             new FixedAddress(new InetSocketAddress(cluster.address(), cluster.membershipPort())));
     configureDiscovery(network.getJoin(), cluster);
-    config.getSerializationConfig().setJavaSerializationFilterConfig(
-        allowOnly(
-            new ClassFilter()
-                .addPrefixes("com.hazelcast.", "[Ljava.lang.StackTraceElement;")
-                .addPackages("java.lang", "java.util")));
-    
+    config
+        .getSerializationConfig()
+        .setJavaSerializationFilterConfig(
+            allowOnly(
+                new ClassFilter()
+                    .addPrefixes("com.hazelcast.", "[Ljava.lang.StackTraceElement;")
+                    .addPackages("java.lang", "java.util")));
+
     return config;
   }
 

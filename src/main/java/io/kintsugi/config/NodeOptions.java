@@ -309,6 +309,10 @@ public sealed class NodeOptions permits ServeOptions {
       return configured;
     }
     int count = resolveInt("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
+    // A node that shares an external database may be a gateway for the disks of other nodes.
+    if (count == 0 && resolvePostgresUri(env, file) != null) {
+      return configured;
+    }
     if (count < 1 || count > 24) {
       throw new StartupException("--origins must be 1 to 24, not " + count);
     }

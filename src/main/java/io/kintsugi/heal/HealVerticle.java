@@ -1,7 +1,7 @@
 package io.kintsugi.heal;
 
-import io.kintsugi.contract.HealContract;
 import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.HealContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;

@@ -1,12 +1,13 @@
 package io.kintsugi.member;
 
+import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Instant;
 
-/// Serves the local node's deployment state and log levels on the bus.
+/// Serves the local node's deployment state and log levels, and administers the cluster's nodes.
 public final class MemberVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
@@ -21,6 +22,10 @@ public final class MemberVerticle extends VerticleBase {
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
     env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
     env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);
+    var nodes = new NodeAdministration(env);
+    env.bus().handle(ClusterContract.LIST_NODES, nodes::list);
+    env.bus().handle(ClusterContract.DRAIN_NODE, nodes::drain);
+    env.bus().handle(ClusterContract.REMOVE_NODE, nodes::remove);
     return env.bus().registered();
   }
 }

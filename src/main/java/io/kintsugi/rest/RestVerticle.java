@@ -13,6 +13,7 @@ import io.kintsugi.rest.resource.BackupResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
 import io.kintsugi.rest.resource.CatalogResource;
+import io.kintsugi.rest.resource.ClusterResource;
 import io.kintsugi.rest.resource.GcResource;
 import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
@@ -102,6 +103,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new AlertChannelResource(env).routes());
     routes.addAll(new SeriesResource(env).routes());
     routes.addAll(new NodeResource(env).routes());
+    routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(new AccessResource(env).routes());
     routes.addAll(new BackupResource(env).routes());

@@ -1,6 +1,5 @@
 package io.kintsugi.federation;
 
-import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -31,6 +30,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.testing.FakeLeases;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
@@ -144,7 +144,8 @@ public final class FakeFileOrigins {
   FakeFileOrigins(RuntimeEnvironment env) {
     this.env = env;
     var bus = env.bus();
-    new FakeLeases().register(bus); bus.handle(OriginFileReadContract.LIST_FILE_ORIGINS, _ -> Future.succeededFuture(states()));
+    new FakeLeases().register(bus);
+    bus.handle(OriginFileReadContract.LIST_FILE_ORIGINS, _ -> Future.succeededFuture(states()));
     bus.handle(
         CatalogTreeContract.LOAD_TREES,
         _ ->

@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.exception.SdkException;
 
 /// Concurrent S3 clients that write, delete and read through several nodes while a test injects
-/// faults. They do not retry; requests may fail, but no response may contradict an acknowledged one.
+/// faults. They do not retry; requests may fail, but no response may contradict an acknowledged
+/// one.
 ///
 /// Each key has one client, which sends consecutive requests to different nodes. A read must
 /// therefore return the last acknowledged content or that of a later request with unknown outcome.

@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import java.util.Objects;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.sql.TestPostgres;
@@ -16,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -75,7 +75,10 @@ public final class RunningNode implements AutoCloseable {
     if (!all.contains("--http-port")) {
       all.addAll(List.of("--http-port", "0", "--s3-port", "0"));
     }
-    if (!all.contains("--postgres")) { installDatabase(data); } return registerAndAwait(new RunningNode(data, commandPrefix, all));
+    if (!all.contains("--postgres")) {
+      installDatabase(data);
+    }
+    return registerAndAwait(new RunningNode(data, commandPrefix, all));
   }
 
   /// The option does not apply to restarts.
@@ -179,7 +182,10 @@ public final class RunningNode implements AutoCloseable {
         log.add(line);
         var match = READY.matcher(line);
         if (match.find()) {
-          readyFuture.complete(new String[] {Objects.toString(match.group(1), ""), Objects.toString(match.group(2), "")});
+          readyFuture.complete(
+              new String[] {
+                Objects.toString(match.group(1), ""), Objects.toString(match.group(2), "")
+              });
         }
       }
     } catch (IOException e) {

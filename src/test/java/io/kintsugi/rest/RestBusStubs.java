@@ -1,6 +1,11 @@
 package io.kintsugi.rest;
 
 import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.ClusterContract;
+import io.kintsugi.contract.ClusterContract.NodeList;
+import io.kintsugi.contract.ClusterContract.NodeRemoved;
+import io.kintsugi.contract.ClusterContract.NodeState;
+import io.kintsugi.contract.ClusterContract.NodeView;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.CompactionStats;
 import io.kintsugi.contract.GcContract.GcReport;
@@ -56,6 +61,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogScanContract;
@@ -244,6 +250,16 @@ public final class RestBusStubs {
     stub(
         CacheContract.GET_CACHE,
         _ -> new CacheContract.CacheView("remote", 10, 9, 8, 7, 6, 5, 4, 3));
+    var node =
+        new NodeView(
+            new NodeRow("node-1", "10.0.0.1:5701", "0.1.0", AT, AT, true, List.of("gc")),
+            NodeState.UP,
+            List.of("disk-1"),
+            1,
+            0);
+    stub(ClusterContract.LIST_NODES, _ -> new NodeList("node-1", true, List.of(node)));
+    stub(ClusterContract.DRAIN_NODE, _ -> node);
+    stub(ClusterContract.REMOVE_NODE, _ -> new NodeRemoved("node-1", List.of("disk-1"), 0));
     stub(MemberContract.GET_LOG_LEVELS, _ -> new LogLevels(Map.of("root", "info")));
     stub(MemberContract.SET_LOG_LEVEL, _ -> new LogLevels(Map.of("root", "info")));
   }

@@ -14,7 +14,6 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import java.util.HashSet;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
@@ -58,10 +57,11 @@ final class BackfillScheduler {
     }
   }
 
-  /// Counts the independent failures among the out origins that hold a shard available nowhere else.
-///
-/// @param origins all origins of the pool
-Future<Integer> countNeeded(List<String> outOrigins, List<OriginState> origins) {
+  /// Counts the independent failures among the out origins that hold a shard available nowhere
+  /// else.
+  ///
+  /// @param origins all origins of the pool
+  Future<Integer> countNeeded(List<String> outOrigins, List<OriginState> origins) {
     return env.bus()
         .request(CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(outOrigins))
         .map(needed -> OutagePolicy.countFailures(needed.originIds(), origins));
@@ -70,7 +70,8 @@ Future<Integer> countNeeded(List<String> outOrigins, List<OriginState> origins) 
   /// @param onNeededCount receives the result of [#countNeeded] before any task is queued
   Future<RebuildCounts> queueRebuilds(
       List<String> outOrigins,
-      List<OriginState> origins, List<CandidateOrigin> candidates,
+      List<OriginState> origins,
+      List<CandidateOrigin> candidates,
       IntConsumer onNeededCount) {
     return countNeeded(outOrigins, origins)
         .compose(count -> {

@@ -1,0 +1,78 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.output.TextTable;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi nodes`: lists, drains and removes the nodes of a cluster.
+@Command(
+    name = "nodes",
+    mixinStandardHelpOptions = true,
+    description = "Lists, drains and removes cluster nodes.")
+public final class NodesCommand extends Subcommand implements Callable<Integer> {
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists the nodes (the default).")
+  int list() {
+    var data = api().get("/api/v1/nodes");
+    return root().print(data, () -> printTable(data.path("nodes")));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Moves all data off the disks of a node; 'kintsugi origins' shows the progress.")
+  int drain(
+      @Parameters(paramLabel = "NODE") String name,
+      @Option(names = "--cancel", description = "Cancels the drain.") boolean cancel) {
+    var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
+    var data = api().post(nodePath(name) + "/drain", body);
+    return root().print(data, () -> printTable(List.of(data)));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a drained and stopped node with its disks.")
+  int remove(
+      @Parameters(paramLabel = "NODE") String name,
+      @Option(
+              names = "--force",
+              description = "Removes a node that is lost for good; its shards are rebuilt.")
+          boolean force) {
+    return printFields(api().delete(nodePath(name) + (force ? "?force=true" : "")));
+  }
+
+  private static String nodePath(String name) {
+    return "/api/v1/nodes/" + AdminApiClient.escape(name);
+  }
+
+  private void printTable(Iterable<JsonNode> nodes) {
+    var table = new TextTable("NODE", "STATE", "ADDRESS", "VERSION", "ORIGINS", "RUNS");
+    for (var node : nodes) {
+      int draining = node.path("origins_draining").asInt();
+      table.row(
+          node.path("name").asText(),
+          node.path("state").asText(),
+          node.path("address").asText("-"),
+          node.path("version").asText(),
+          "%d/%d up%s"
+              .formatted(
+                  node.path("origins_up").asInt(),
+                  node.path("origins").size(),
+                  draining == 0 ? "" : ", " + draining + " draining"),
+          node.path("leases").valueStream().map(JsonNode::asText).collect(Collectors.joining(" ")));
+    }
+    table.print(out(), "");
+  }
+}

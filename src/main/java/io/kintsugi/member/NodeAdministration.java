@@ -1,0 +1,146 @@
+package io.kintsugi.member;
+
+import io.kintsugi.contract.ClusterContract.DrainNode;
+import io.kintsugi.contract.ClusterContract.ListNodes;
+import io.kintsugi.contract.ClusterContract.NodeList;
+import io.kintsugi.contract.ClusterContract.NodeRemoved;
+import io.kintsugi.contract.ClusterContract.NodeState;
+import io.kintsugi.contract.ClusterContract.NodeView;
+import io.kintsugi.contract.ClusterContract.RemoveNode;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.DropNode;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
+import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Lists nodes, and drains or removes one by applying the origin operation to each of its disks.
+final class NodeAdministration {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeAdministration.class);
+
+  private final RuntimeEnvironment env;
+
+  NodeAdministration(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  Future<NodeList> list(ListNodes request) {
+    var rows = env.bus().request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows());
+    var origins = listOrigins();
+    return Future.all(rows, origins)
+        .map(_ ->
+            new NodeList(
+                env.node(),
+                env.bus().isClustered(),
+                rows.result().rows().stream().map(row -> toView(row, origins.result())).toList()));
+  }
+
+  private Future<List<OriginState>> listOrigins() {
+    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::origins);
+  }
+
+  private NodeView toView(NodeRow row, List<OriginState> allOrigins) {
+    var origins = allOrigins.stream().filter(origin -> row.name().equals(origin.node())).toList();
+    return new NodeView(
+        row,
+        stateOf(row),
+        origins.stream().map(OriginState::id).toList(),
+        (int) origins.stream().filter(OriginState::online).count(),
+        (int) origins.stream().filter(NodeAdministration::isDraining).count());
+  }
+
+  private NodeState stateOf(NodeRow row) {
+    if (row.name().equals(env.node()) || env.bus().reachablePeers().contains(row.name())) {
+      return NodeState.UP;
+    }
+    return row.live() ? NodeState.UNREACHABLE : NodeState.DOWN;
+  }
+
+  private static boolean isDraining(OriginState origin) {
+    return origin.flags().contains(OriginState.DRAINING);
+  }
+
+  private Future<NodeView> find(String name) {
+    return list(new ListNodes())
+        .map(list ->
+            list.nodes().stream()
+                .filter(node -> node.row().name().equals(name))
+                .findFirst()
+                .orElseThrow(() ->
+                    KintsugiException.of(
+                        FailureCode.NOT_FOUND,
+                        "Node " + name + " does not exist",
+                        FailureReason.NODE)));
+  }
+
+  private Future<List<OriginState>> listDisks(String node) {
+    return listOrigins()
+        .map(all -> all.stream().filter(origin -> node.equals(origin.attachedNode())).toList());
+  }
+
+  /// Skips disks to which the action does not apply, so that a partly applied one can be repeated.
+  Future<NodeView> drain(DrainNode request) {
+    boolean starting = request.action() == DrainAction.START;
+    return find(request.name())
+        .compose(_ -> listDisks(request.name()))
+        .compose(disks ->
+            SequentialFutures.forEach(
+                disks.stream().filter(disk -> isDraining(disk) != starting).toList(),
+                disk ->
+                    env.bus()
+                        .request(
+                            OriginRegistryContract.DRAIN_ORIGIN,
+                            new DrainOrigin(disk.id(), request.action()))
+                        .mapEmpty()))
+        .compose(_ -> find(request.name()));
+  }
+
+  Future<NodeRemoved> remove(RemoveNode request) {
+    var name = request.name();
+    var removed = new ArrayList<OriginRemoved>();
+    return find(name)
+        .compose(node -> {
+          if (node.state() != NodeState.DOWN) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "Cannot remove node " + name + ": it is running. Drain and stop it first.",
+                FailureReason.NODE);
+          }
+          return listDisks(name);
+        })
+        .compose(disks ->
+            SequentialFutures.forEach(
+                disks,
+                disk ->
+                    env.bus()
+                        .request(
+                            OriginRegistryContract.REMOVE_ORIGIN,
+                            new RemoveOrigin(disk.id(), request.force()))
+                        .onSuccess(removed::add)
+                        .mapEmpty()))
+        .compose(_ -> env.bus().request(CatalogNodeContract.DROP_NODE, new DropNode(name)))
+        .map(_ -> {
+          var origins = removed.stream().map(OriginRemoved::originId).toList();
+          LOG.warn("Node removed node={} origins={}", name, origins);
+          return new NodeRemoved(
+              name, origins, removed.stream().mapToLong(OriginRemoved::segments).sum());
+        });
+  }
+}

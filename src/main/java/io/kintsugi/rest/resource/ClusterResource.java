@@ -1,0 +1,85 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.ClusterContract;
+import io.kintsugi.contract.ClusterContract.DrainNode;
+import io.kintsugi.contract.ClusterContract.ListNodes;
+import io.kintsugi.contract.ClusterContract.NodeView;
+import io.kintsugi.contract.ClusterContract.RemoveNode;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Objects;
+
+/// REST endpoints that list, drain and remove the nodes of a cluster.
+public final class ClusterResource {
+  private final RuntimeEnvironment env;
+
+  public ClusterResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/nodes", _ -> list()),
+        RestRoute.post("/api/v1/nodes/{name}/drain", this::drain),
+        RestRoute.delete("/api/v1/nodes/{name}", this::remove));
+  }
+
+  private Future<RestResponse> list() {
+    return env.bus()
+        .request(ClusterContract.LIST_NODES, new ListNodes())
+        .map(list ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("self", list.self())
+                    .put("clustered", list.clustered())
+                    .put(
+                        "nodes",
+                        new JsonArray(
+                            list.nodes().stream().map(ClusterResource::toJson).toList()))));
+  }
+
+  private static JsonObject toJson(NodeView node) {
+    var row = node.row();
+    return new JsonObject()
+        .put("name", row.name())
+        .put("state", node.state().label())
+        .put("address", row.address())
+        .put("version", row.version())
+        .put("started_at", ResponseEnvelope.time(row.started()))
+        .put("last_seen_at", ResponseEnvelope.time(row.lastSeen()))
+        .put("origins", new JsonArray(node.origins()))
+        .put("origins_up", node.originsUp())
+        .put("origins_draining", node.originsDraining())
+        .put("leases", new JsonArray(row.leases()));
+  }
+
+  private Future<RestResponse> drain(RestRequest request) {
+    var action =
+        request.body(body ->
+            Objects.requireNonNullElse(
+                body.choice("action", DrainAction.class), DrainAction.START));
+    return env.bus()
+        .request(ClusterContract.DRAIN_NODE, new DrainNode(request.pathParam("name"), action))
+        .map(node -> RestResponse.data(toJson(node)));
+  }
+
+  private Future<RestResponse> remove(RestRequest request) {
+    boolean force = request.query(query -> Boolean.TRUE.equals(query.flag("force")));
+    return env.bus()
+        .request(ClusterContract.REMOVE_NODE, new RemoveNode(request.pathParam("name"), force))
+        .map(removed ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("name", removed.name())
+                    .put("origins", new JsonArray(removed.origins()))
+                    .put("shards_lost", removed.shardsLost())));
+  }
+}

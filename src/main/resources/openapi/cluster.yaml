@@ -1,0 +1,88 @@
+tags:
+  - {name: cluster, description: The nodes of a cluster}
+
+paths:
+  /api/v1/nodes:
+    get:
+      operationId: listNodes
+      summary: List the nodes, as seen by the one that answers
+      tags: [cluster]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              self: {type: string, description: The node that answered}
+              clustered: {type: boolean}
+              nodes: {type: array, items: {$ref: "#/components/schemas/ClusterNode"}}
+            required: [self, clustered, nodes]
+
+  /api/v1/nodes/{name}:
+    parameters:
+      - {name: name, in: path, required: true, description: Node name, schema: {type: string}}
+    delete:
+      operationId: removeNode
+      summary: Remove a drained and stopped node with its disks
+      tags: [cluster]
+      x-permission: admin
+      parameters:
+        - name: force
+          in: query
+          description: Remove the disks even if they store shards, which are then rebuilt elsewhere
+          schema: {type: boolean, default: false}
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              name: {type: string}
+              origins: {type: array, items: {type: string}, description: The removed origins}
+              shards_lost: {type: integer}
+            required: [name, origins, shards_lost]
+
+  /api/v1/nodes/{name}/drain:
+    parameters:
+      - {name: name, in: path, required: true, description: Node name, schema: {type: string}}
+    post:
+      operationId: drainNode
+      summary: Start, pause, resume or cancel moving all data off the disks of a node
+      tags: [cluster]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/DrainRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterNode"}}
+
+components:
+  schemas:
+    ClusterNode:
+      type: object
+      properties:
+        name: {type: string}
+        state:
+          type: string
+          enum: [up, unreachable, down]
+          description: An unreachable node is connected to the database but not to this node
+        address: {type: [string, "null"], description: Cluster address; null for a single node}
+        version: {type: string}
+        started_at: {type: string, format: date-time}
+        last_seen_at: {type: string, format: date-time}
+        origins: {type: array, items: {type: string}, description: The shard origins that it hosts}
+        origins_up: {type: integer}
+        origins_draining: {type: integer}
+        leases: {type: array, items: {type: string}, description: The singletons that it runs}
+      required:
+        - name
+        - state
+        - address
+        - version
+        - started_at
+        - last_seen_at
+        - origins
+        - origins_up
+        - origins_draining
+        - leases
