@@ -1,5 +1,7 @@
 package io.kintsugi.config;
 
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Model.CommandSpec;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,18 +32,20 @@ public final class CertsCommand implements Callable<Integer> {
       description = "Shows this help.")
   boolean help;
 
+@Spec private CommandSpec spec = CommandSpec.create();
+
   @Override
   public Integer call() {
     try {
       ClusterCertificates.issue(directory, nodes);
     } catch (StartupException e) {
-      System.err.println("kintsugi: " + e.getMessage());
+      spec.commandLine().getErr().println("kintsugi: " + e.getMessage());
       return 1;
     }
     for (var node : nodes) {
-      System.out.println(node + ": copy " + directory.resolve(node) + " to it for --cluster-certs");
+      spec.commandLine().getOut().println(node + ": copy " + directory.resolve(node) + " to it for --cluster-certs");
     }
-    System.out.println(
+    spec.commandLine().getOut().println(
         "Keep " + directory.resolve("ca.key") + " private; it is needed only to add nodes.");
     return 0;
   }
