@@ -1,7 +1,5 @@
 package io.kintsugi.cluster;
 
-import io.vertx.core.VertxBuilder;
-import io.vertx.core.http.ClientAuth;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.config.ClusterCertificates;
@@ -21,6 +19,7 @@ import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.SchemaMigrator;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.VertxBuilder;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.EventBusOptions;

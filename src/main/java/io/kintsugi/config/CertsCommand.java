@@ -1,14 +1,14 @@
 package io.kintsugi.config;
 
-import picocli.CommandLine.Spec;
-import picocli.CommandLine.Model.CommandSpec;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /// `kintsugi certs`: issues the certificates of cluster nodes. It needs no running node.
 @Command(
@@ -32,7 +32,7 @@ public final class CertsCommand implements Callable<Integer> {
       description = "Shows this help.")
   boolean help;
 
-@Spec private CommandSpec spec = CommandSpec.create();
+  @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
   public Integer call() {
@@ -43,10 +43,14 @@ public final class CertsCommand implements Callable<Integer> {
       return 1;
     }
     for (var node : nodes) {
-      spec.commandLine().getOut().println(node + ": copy " + directory.resolve(node) + " to it for --cluster-certs");
+      spec.commandLine()
+          .getOut()
+          .println(node + ": copy " + directory.resolve(node) + " to it for --cluster-certs");
     }
-    spec.commandLine().getOut().println(
-        "Keep " + directory.resolve("ca.key") + " private; it is needed only to add nodes.");
+    spec.commandLine()
+        .getOut()
+        .println(
+            "Keep " + directory.resolve("ca.key") + " private; it is needed only to add nodes.");
     return 0;
   }
 }

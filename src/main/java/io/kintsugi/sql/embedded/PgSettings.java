@@ -31,7 +31,7 @@ final class PgSettings {
     settings.put("listen_addresses", "127.0.0.1");
     settings.put("unix_socket_directories", "");
     settings.put("password_encryption", "scram-sha-256");
-    settings.put("max_connections", "50");
+    settings.put("max_connections", "150");
     settings.put("shared_buffers", "64MB");
     settings.put("jit", "off");
     settings.put("log_checkpoints", "off");
