@@ -41,7 +41,7 @@ final class CredentialIssuer {
   IssuedCredential generate(CreateCredential request, List<Permission> userPermissions) {
     AccessValidator.requireDescription(request.description());
     AccessValidator.requireGrants(request.grants());
-    var now = clock.instant().truncatedTo(ChronoUnit.MILLIS);
+    var now = clock.instant();
     var expires = request.expires();
     if (expires != null && !expires.isAfter(now)) {
       throw AccessValidator.invalid("expires_in", "must end in the future");
@@ -55,7 +55,7 @@ final class CredentialIssuer {
             request.description(),
             token ? tokenPermissions(request, userPermissions) : List.of(),
             request.grants(),
-            now,
+            now.truncatedTo(ChronoUnit.MILLIS),
             expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS));
     var secret = randomText(MIXED_CASE, SECRET_LENGTH);
     return new IssuedCredential(credential, token ? AccessContract.TOKEN_PREFIX + secret : secret);

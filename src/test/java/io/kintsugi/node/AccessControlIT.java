@@ -59,8 +59,20 @@ class AccessControlIT {
       List.of("monitoring:read", "monitoring:write", "metrics:write");
 
   /// Everything else needs a token. Extending this list is a security decision.
-  private static final Set<String> OPEN_PATHS =
-      Set.of("/livez", "/readyz", "/api/v1/health", "/", "/openapi.json", "/docs", "/docs/{file}");
+  private static final Set<String> OPEN_OPERATIONS =
+      Set.of(
+          "GET /livez",
+          "GET /readyz",
+          "GET /api/v1/health",
+          "GET /openapi.json",
+          "GET /docs",
+          "GET /docs/{file}",
+          // Signing out only clears the browser's cookie.
+          "DELETE /api/v1/session");
+
+  /// The operations other than GET that change nothing, and so may have a read permission.
+  private static final Set<String> READ_ONLY_POSTS =
+      Set.of("POST /api/v1/session", "POST /api/v1/monitoring/rules/dry-run");
 
   private record S3Call(String operation, GrantLevel level, BiConsumer<S3Client, String> call) {}
 
@@ -131,7 +143,7 @@ class AccessControlIT {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
       var path = template.replace("{file}", "swagger-ui.css").replaceAll("\\{\\w+}", "photos");
-      if (method.equals("GET") && OPEN_PATHS.contains(template)) {
+      if (OPEN_OPERATIONS.contains(operation)) {
         assertThat(status(method, path, null)).as(operation).isEqualTo(200);
         continue;
       }
@@ -143,12 +155,17 @@ class AccessControlIT {
       assertThat(status(method, path, token)).as(operation).isEqualTo(403);
       if (method.equals("GET")) {
         assertThat(status("HEAD", path, null)).as(operation).isEqualTo(401);
-      } else {
+      } else if (!READ_ONLY_POSTS.contains(operation)) {
         assertThat(required).as(operation).isNotIn("monitoring:read", "data:read");
       }
     }
     assertThat(lacking).containsKeys("admin", "monitoring:read", "data:read", "data:write");
-    for (var path : List.of("//api/v1/users", "/docs/../api/v1/users", "/api/v1/%75sers/")) {
+    for (var path :
+        List.of(
+            "//api/v1/users",
+            "/eventbus/../api/v1/users",
+            "/docs/../api/v1/users",
+            "/api/v1/%75sers/")) {
       assertThat(status("GET", path, null)).as(path).isIn(401, 404);
     }
   }
@@ -187,6 +204,7 @@ class AccessControlIT {
     assertThat(call("GET", file, null, token).response().body()).isEqualTo(content);
     assertThat(status("GET", "/api/v1/blocks", token)).isEqualTo(403);
     assertThat(status("GET", "/api/v1/trees", token)).isEqualTo(403);
+    assertThat(status("GET", "/api/v1/buckets/private/content?key=file", token)).isEqualTo(403);
 
     admin(
         "PUT",
