@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
@@ -36,7 +37,11 @@ final class ConfigChecker {
             "origin " + origin.id(), Path.of(origin.settings().getOrDefault("path", "")));
       }
     }
-    if (origins.isEmpty()) {
+    if (config.cluster() != null) {
+      ClusterCertificates.load(config.cluster().certificatesDir());
+      lines.add("cluster address: " + config.cluster().endpoint());
+      lines.addAll(LayoutReport.describeClusterNode(origins));
+    } else if (origins.isEmpty()) {
       lines.add("warning: no disks are configured");
     } else {
       lines.addAll(LayoutReport.describe(origins.size(), origins));

@@ -22,6 +22,15 @@ final class LayoutReport {
     return describe(originCount, configured, LayoutReport::findDevice);
   }
 
+  /// The layout of a cluster depends on the other nodes, so only shared devices are reported.
+  static List<String> describeClusterNode(List<OriginDefinition> configured) {
+    var lines = new ArrayList<String>();
+    lines.add("layout depends on the whole cluster; see kintsugi durability");
+    findSharedDevices(configured, LayoutReport::findDevice)
+        .forEach(paths -> lines.add(sharedDeviceWarning(paths)));
+    return lines;
+  }
+
   static List<String> describe(
       int originCount, List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
     var layout = BucketValidator.defaultLayout(originCount);
@@ -34,6 +43,22 @@ final class LayoutReport {
                 layout.m() == 0
                     ? "no redundancy; damage is detected but cannot be repaired"
                     : "new buckets survive the loss of " + origins(layout.m())));
+    for (var paths : findSharedDevices(configured, device)) {
+      lines.add(
+          sharedDeviceWarning(paths)
+              + (paths.size() > layout.m() ? ", which is more than the layout survives" : ""));
+    }
+    return lines;
+  }
+
+  private static String sharedDeviceWarning(List<String> paths) {
+    return "warning: %s are on the same device; its failure loses %s at once"
+        .formatted(String.join(", ", paths), origins(paths.size()));
+  }
+
+  /// Returns the groups of local origin paths that are on one device.
+  private static List<List<String>> findSharedDevices(
+      List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
     var pathsByDevice = new LinkedHashMap<String, List<String>>();
     for (var origin : configured) {
       if (origin.kind() == OriginKind.LOCAL) {
@@ -44,17 +69,7 @@ final class LayoutReport {
                 name -> pathsByDevice.computeIfAbsent(name, _ -> new ArrayList<>()).add(path));
       }
     }
-    for (var paths : pathsByDevice.values()) {
-      if (paths.size() > 1) {
-        lines.add(
-            "warning: %s are on the same device; its failure loses %s at once%s"
-                .formatted(
-                    String.join(", ", paths),
-                    origins(paths.size()),
-                    paths.size() > layout.m() ? ", which is more than the layout survives" : ""));
-      }
-    }
-    return lines;
+    return pathsByDevice.values().stream().filter(paths -> paths.size() > 1).toList();
   }
 
   private static String origins(int count) {

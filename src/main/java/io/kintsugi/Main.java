@@ -168,7 +168,9 @@ public final class Main {
   }
 
   private static void printDeploymentSummary(NodeConfig config, KintsugiNode node) {
-    if (!config.shardOrigins().isEmpty()) {
+    if (config.cluster() != null) {
+      LayoutReport.describeClusterNode(config.shardOrigins()).forEach(System.out::println);
+    } else if (!config.shardOrigins().isEmpty()) {
       LayoutReport.describe(node.poolSize(), config.shardOrigins()).forEach(System.out::println);
     }
     if ("root".equals(System.getProperty("user.name"))) {

@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class LayoutReportTest {
   /// Treats the first element of each path as its device.
@@ -26,6 +28,19 @@ class LayoutReportTest {
     assertThat(describe("/a")).singleElement().asString().contains("1+0", "no redundancy");
     assertThat(describe("/a", "/b", "/c"))
         .containsExactly("layout 2+1 on 3 origins: new buckets survive the loss of 1 origin");
+  }
+
+  @Test
+  void clusterNodeReportsSharedDevicesButClaimsNoLayout(@TempDir Path directory) {
+    var origins =
+        Stream.of("a", "b")
+            .map(id ->
+                OriginDefinition.of(
+                    id, OriginKind.LOCAL, Map.of("path", directory.resolve(id).toString())))
+            .toList();
+    assertThat(String.join("\n", LayoutReport.describeClusterNode(origins)))
+        .contains("depends on the whole cluster", "loses 2 origins at once")
+        .doesNotContain("survive");
   }
 
   @Test
