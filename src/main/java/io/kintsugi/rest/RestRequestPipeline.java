@@ -294,6 +294,15 @@ final class RestRequestPipeline {
       }
       case RestResponse.RawJson(_, var body) -> end(response, JSON, body.toBuffer());
       case RestResponse.Text(_, var type, var text) -> end(response, type, Buffer.buffer(text));
+      case RestResponse.File(_, var type, var path) ->
+          response
+              .putHeader(HttpHeaders.CONTENT_TYPE, type)
+              .sendFile(path)
+              .onFailure(cause -> {
+                if (!response.headWritten()) {
+                  context.fail(cause);
+                }
+              });
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
         end(response, "application/octet-stream", bytes);

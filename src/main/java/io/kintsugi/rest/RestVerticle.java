@@ -71,7 +71,7 @@ public final class RestVerticle extends VerticleBase {
             .toList();
     return ApiContract.load(vertx)
         .compose(contract -> {
-          var pages = new StaticPageResource(vertx, contract);
+          var pages = new StaticPageResource(contract);
           return listen(env, hosts, version, contract, routes(env, version, pages));
         })
         .onSuccess(port -> {

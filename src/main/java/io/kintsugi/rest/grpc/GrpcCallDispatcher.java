@@ -53,6 +53,7 @@ import org.slf4j.LoggerFactory;
 final class GrpcCallDispatcher {
   private static final Logger LOG = LoggerFactory.getLogger(GrpcCallDispatcher.class);
   private static final String WATCH_SCAN = "WatchScan";
+  private static final String REQUEST_ID = "x-request-id";
   private static final int SERVER_ERROR = 500;
 
   private final TokenAuthenticator authenticator;
@@ -125,7 +126,7 @@ final class GrpcCallDispatcher {
       RestRoute route) {
     var requestId = TraceContext.newId();
     TraceContext.set(requestId);
-    call.response().headers().set("x-request-id", requestId);
+    call.response().headers().set(REQUEST_ID, requestId);
     var message = readMessage(call);
     authenticate(call)
         .compose(principal ->
@@ -140,7 +141,7 @@ final class GrpcCallDispatcher {
                     .map(json -> ProtoJsonMapper.toMessage(json, method.getOutputType()))
                     .onSuccess(call.response()::end)
                     .mapEmpty())
-        .onFailure(cause -> fail(call, cause));
+        .onFailure(cause -> fail(call, requestId, cause));
   }
 
   private static Future<Message> readMessage(GrpcServerRequest<Message, Message> call) {
@@ -219,7 +220,7 @@ final class GrpcCallDispatcher {
     };
   }
 
-  private static void fail(GrpcServerRequest<?, ?> call, Throwable cause) {
+  private static void fail(GrpcServerRequest<?, ?> call, String requestId, Throwable cause) {
     if (call.response().isCancelled()) {
       return;
     }
@@ -232,6 +233,8 @@ final class GrpcCallDispatcher {
           error.code(),
           KintsugiException.from(cause).text());
     }
+    // A call that fails before its first response message sends only trailers.
+    call.response().trailers().set(REQUEST_ID, requestId);
     GrpcErrorMapper.fail(call.response(), error);
   }
 }

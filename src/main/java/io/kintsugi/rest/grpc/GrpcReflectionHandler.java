@@ -42,8 +42,17 @@ final class GrpcReflectionHandler {
   private void handle(GrpcServerRequest<ServerReflectionRequest, ServerReflectionResponse> call) {
     var response = call.response();
     response.drainHandler(_ -> call.resume());
-    call.endHandler(_ -> response.end());
+    call.invalidMessageHandler(_ -> response.cancel());
+    // A malformed request cancels the call.
+    call.endHandler(_ -> {
+      if (!response.isCancelled()) {
+        response.end();
+      }
+    });
     call.handler(request -> {
+      if (response.isCancelled()) {
+        return;
+      }
       response.write(describe(request));
       if (response.writeQueueFull()) {
         call.pause();

@@ -5,7 +5,6 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
-import io.vertx.core.Vertx;
 import java.util.List;
 
 /// Serves the OpenAPI document and Swagger UI as its viewer.
@@ -33,11 +32,9 @@ public final class StaticPageResource {
       </html>
       """;
 
-  private final Vertx vertx;
   private final ApiContract contract;
 
-  public StaticPageResource(Vertx vertx, ApiContract contract) {
-    this.vertx = vertx;
+  public StaticPageResource(ApiContract contract) {
     this.contract = contract;
   }
 
@@ -56,9 +53,7 @@ public final class StaticPageResource {
   private Future<RestResponse> viewerFile(RestRequest httpRequest) {
     var file = httpRequest.pathParam("file");
     var type = file.endsWith(".css") ? "text/css" : "text/javascript";
-    return vertx
-        .fileSystem()
-        .readFile(VIEWER_FILES + file)
-        .map(content -> RestResponse.text(type + "; charset=utf-8", content.toString()));
+    return Future.succeededFuture(
+        new RestResponse.File(RestResponse.OK, type + "; charset=utf-8", VIEWER_FILES + file));
   }
 }

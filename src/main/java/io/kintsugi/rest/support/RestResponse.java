@@ -27,6 +27,9 @@ public sealed interface RestResponse {
 
   record Text(int status, String contentType, String text) implements RestResponse {}
 
+  /// A file from the class path, sent without being loaded into memory.
+  record File(int status, String contentType, String path) implements RestResponse {}
+
   /// Buffered binary content; `bytes` is null for a HEAD request.
   record Bytes(int status, @Nullable Buffer bytes, Map<String, String> headers)
       implements RestResponse {

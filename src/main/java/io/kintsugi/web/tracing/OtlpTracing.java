@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /// Sets up trace export from the standard `OTEL_*` environment variables. Without an OTLP endpoint
 /// the SDK is not loaded and Vert.x has no tracer.
@@ -36,6 +37,9 @@ public final class OtlpTracing {
       return null;
     }
     return options -> {
+      // The SDK reports failed exports through java.util.logging.
+      SLF4JBridgeHandler.removeHandlersForRootLogger();
+      SLF4JBridgeHandler.install();
       var sdk = createSdk(node, version);
       LOG.info(
           "Tracing enabled sampler={}", sdk.getSdkTracerProvider().getSampler().getDescription());

@@ -267,6 +267,7 @@ class GrpcVerticleTest {
     assertThat(outcome.status()).isEqualTo(GrpcStatus.INVALID_ARGUMENT);
     assertThat(outcome.message()).startsWith("bucket is missing");
     assertThat(outcome.trailers().get("kintsugi-error-code")).isEqualTo("VALIDATION_ERROR");
+    assertThat(outcome.trailers().get("x-request-id")).matches("[0-9a-f]{16}");
     var details = Base64.getDecoder().decode(outcome.trailers().get("kintsugi-error-details-bin"));
     assertThat(new String(details, StandardCharsets.UTF_8)).contains("object", "Urgent é");
   }
