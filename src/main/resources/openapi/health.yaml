@@ -96,6 +96,10 @@ components:
         status: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
         timestamp: {type: string, format: date-time}
         version: {type: string}
+        absent:
+          type: array
+          description: Optional components that this host does not have
+          items: {type: string}
         components:
           type: object
           additionalProperties:

@@ -29,6 +29,15 @@ paths:
             text/csv: {schema: {type: string}}
           x-data: {$ref: "#/components/schemas/Metrics"}
 
+  /api/v1/monitoring/metrics:
+    get:
+      operationId: getMetricsSnapshot
+      summary: Get current system, storage, SCST, tape, VTL, task and API metrics
+      tags: [metrics]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/MetricsSnapshot"}}
+
   /metrics/prometheus:
     get:
       operationId: getPrometheusMetrics
@@ -55,6 +64,30 @@ paths:
 
 components:
   schemas:
+    MetricsSnapshot:
+      type: object
+      properties:
+        node: {type: string}
+        collected_at: {type: string, format: date-time}
+        system: {$ref: "#/components/schemas/MetricGroup"}
+        storage: {$ref: "#/components/schemas/MetricGroup"}
+        scst: {$ref: "#/components/schemas/MetricGroup"}
+        tape: {$ref: "#/components/schemas/MetricGroup"}
+        vtl: {$ref: "#/components/schemas/MetricGroup"}
+        tasks: {$ref: "#/components/schemas/MetricGroup"}
+        api: {$ref: "#/components/schemas/MetricGroup"}
+      required: [node, collected_at, system, storage, scst, tape, vtl, tasks, api]
+      additionalProperties: false
+
+    MetricGroup:
+      type: object
+      description: The metrics reference lists the values. One that is not known is omitted.
+      properties:
+        state: {type: string, enum: [present, absent, unknown]}
+        error: {type: string, description: Why the state is unknown}
+      required: [state]
+      additionalProperties: {type: number}
+
     Metrics:
       type: object
       properties:

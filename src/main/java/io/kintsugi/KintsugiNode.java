@@ -408,6 +408,7 @@ final class KintsugiNode {
               .put("limitBytes", config.cacheBytes());
       case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
+        json.put("dataDir", config.dataDir().toString());
         if (postgres != null) {
           json.put("catalogDirectory", config.dataDir().resolve("postgres").toString());
         }

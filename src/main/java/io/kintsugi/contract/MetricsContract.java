@@ -14,6 +14,14 @@ public final class MetricsContract {
   public static final Topic<Usage> USAGE_COUNTED =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class).local();
 
+  /// Published by each node every 30 seconds.
+  public static final Topic<NodeSnapshot> SNAPSHOT_TAKEN =
+      new Topic<>("metrics.event.snapshot-taken.v1", NodeSnapshot.class);
+
+  public static final RpcMethod<GetSnapshot, NodeSnapshot> GET_SNAPSHOT =
+      new RpcMethod<>("metrics.call.get-snapshot.v1", GetSnapshot.class, NodeSnapshot.class)
+          .local();
+
   public static final RpcMethod<Scrape, ScrapeResult> SCRAPE =
       new RpcMethod<>("metrics.call.scrape.v1", Scrape.class, ScrapeResult.class);
   public static final RpcMethod<QueryMetrics, MetricValues> QUERY_METRICS =
@@ -44,6 +52,15 @@ public final class MetricsContract {
   public record Usage(String source, Map<String, Long> increments) {
     public Usage {
       increments = Map.copyOf(increments);
+    }
+  }
+
+  /// Requests this node's snapshot.
+  ///
+  /// @param groups empty selects all
+  public record GetSnapshot(List<String> groups) {
+    public GetSnapshot {
+      groups = List.copyOf(groups);
     }
   }
 

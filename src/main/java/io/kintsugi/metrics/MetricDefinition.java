@@ -18,8 +18,8 @@ enum MetricDefinition {
   ISSUES_HIGH("high"),
   ISSUES_MEDIUM("medium"),
   ISSUES_LOW("low"),
-  BYTES("bytes_total", "bytes", Kind.GAUGE, "bytes", "Total size of all objects"),
-  BUCKETS("buckets_total", "buckets", Kind.GAUGE, "count", "Total number of buckets"),
+  BYTES("stored_bytes", "bytes", Kind.GAUGE, "bytes", "Total size of all objects"),
+  BUCKETS("buckets", "buckets", Kind.GAUGE, "count", "Total number of buckets"),
   OBJECTS_UNREADABLE(
       "objects_unreadable",
       "objects_lost",
@@ -85,7 +85,7 @@ enum MetricDefinition {
       "orphans", "orphans", Kind.GAUGE, "count", "Unreferenced files that are not yet quarantined"),
   QUARANTINE_BYTES(
       "quarantine_bytes", "quarantine", Kind.GAUGE, "bytes", "Bytes in quarantine on the origins"),
-  ORIGINS("origins_total", "origins", Kind.GAUGE, "count", "Registered origins"),
+  ORIGINS("origins", "origins", Kind.GAUGE, "count", "Registered origins"),
   ORIGINS_HEALTHY("origins_healthy", "healthy_origins", Kind.GAUGE, "count", "Healthy origins"),
   ORIGIN_BYTES(
       "origins_capacity_bytes",

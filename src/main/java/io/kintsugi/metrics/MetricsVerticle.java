@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.metrics.collector.HostSampler;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.nio.file.Files;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
+  private static final long SNAPSHOT_MILLIS = 30_000;
 
   private @Nullable PrometheusExporter exporter;
 
@@ -35,6 +37,10 @@ public final class MetricsVerticle extends VerticleBase {
     var conditions = new ConditionCollector(env, collector, pollInterval);
     var prometheus = new PrometheusExporter(collector, conditions);
     exporter = prometheus;
+    var samplers = HostSampler.startAll(vertx, env, config());
+    prometheus.include(samplers);
+    new SnapshotCollector(env, collector, samplers)
+        .start(Duration.ofMillis(config().getLong("snapshotMillis", SNAPSHOT_MILLIS)));
     var bus = env.bus();
     bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
     bus.handle(

@@ -2,7 +2,9 @@ package io.kintsugi.metrics;
 
 import static io.kintsugi.metrics.MetricDefinition.PREFIX;
 
+import io.kintsugi.contract.NodeSnapshot.GroupState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.metrics.collector.HostSampler;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
@@ -16,12 +18,14 @@ import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
 import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
 import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
+import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusNamingConvention;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Owns the node's Micrometer registry and renders it for Prometheus.
@@ -31,9 +35,14 @@ import org.jspecify.annotations.Nullable;
 final class PrometheusExporter implements AutoCloseable {
   private static final String TEXT_FORMAT = "text/plain; version=0.0.4";
 
+  /// Micrometer's meters whose names `promtool check metrics` rejects.
+  private static final Set<String> UNCONVENTIONAL_NAMES =
+      Set.of("system.cpu.count", "process.cpu.time");
+
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
   private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
+  private final List<HostSampler> samplers = new ArrayList<>();
   private final List<Meter> polledMeters = new ArrayList<>();
   private final MetricsCollector collector;
   private final ConditionCollector conditions;
@@ -41,7 +50,10 @@ final class PrometheusExporter implements AutoCloseable {
   PrometheusExporter(MetricsCollector collector, ConditionCollector conditions) {
     this.conditions = conditions;
     this.collector = collector;
-    registry.config().namingConvention(new VerbatimGaugeNames());
+    registry
+        .config()
+        .namingConvention(new VerbatimGaugeNames())
+        .meterFilter(MeterFilter.deny(id -> UNCONVENTIONAL_NAMES.contains(id.getName())));
     gcMetrics.bindTo(registry);
     new JvmMemoryMetrics().bindTo(registry);
     new JvmThreadMetrics().bindTo(registry);
@@ -51,6 +63,10 @@ final class PrometheusExporter implements AutoCloseable {
     new UptimeMetrics().bindTo(registry);
   }
 
+  void include(List<HostSampler> hostSamplers) {
+    samplers.addAll(hostSamplers);
+  }
+
   MeterRegistry registry() {
     return registry;
   }
@@ -58,6 +74,7 @@ final class PrometheusExporter implements AutoCloseable {
   String scrape(Map<String, Boolean> componentHealth) {
     polledMeters.forEach(registry::remove);
     polledMeters.clear();
+    samplers.forEach(this::register);
     for (var metric : MetricDefinition.values()) {
       if (collector.isKnown(metric)) {
         register(metric);
@@ -90,6 +107,26 @@ final class PrometheusExporter implements AutoCloseable {
                   .tags(tags)
                   .register(registry));
     }
+  }
+
+  private void register(HostSampler sampler) {
+    var state = sampler.state();
+    if (state == null) {
+      return;
+    }
+    var tags = Tags.of("collector", sampler.name());
+    boolean succeeded = state != GroupState.UNKNOWN;
+    gauge("collector_success", "1 if the collector could read its source", tags, succeeded ? 1 : 0);
+    if (succeeded) {
+      gauge(
+          "collector_present",
+          "1 if the host has the collector's hardware",
+          tags,
+          state == GroupState.PRESENT ? 1 : 0);
+    }
+    sampler
+        .values()
+        .forEach((metric, value) -> gauge(metric.metricName(), metric.help(), Tags.empty(), value));
   }
 
   private void register(OriginState origin) {

@@ -167,6 +167,7 @@ class AllCommandsTest {
         Files.writeString(
             directory.resolve("completion"), CliResult.run(Map.of(), "completion").out());
     assertThat(complete(script, "kintsugi orig")).containsExactly("origins");
+    assertThat(complete(script, "kintsugi serve --tls-c")).containsExactly("--tls-cert");
     assertThat(complete(script, "kintsugi origins dr")).containsExactly("drain");
     assertThat(complete(script, "kintsugi scan start --wa")).containsExactly("--watch");
   }

@@ -14,15 +14,20 @@ import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregateSeries;
+import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scrape;
 import io.kintsugi.contract.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.MetricsContract.SeriesValue;
 import io.kintsugi.contract.MetricsContract.Usage;
+import io.kintsugi.contract.NodeSnapshot;
+import io.kintsugi.contract.NodeSnapshot.GroupState;
+import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.ScanContract.Progress;
+import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -52,6 +57,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.metrics.collector.HostTree;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -63,6 +69,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -71,6 +78,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the metrics verticle with fake sources on the bus (A11, F13).
 @Timeout(60)
@@ -270,6 +278,113 @@ class MetricsVerticleTest {
     var exported = Pattern.compile("# TYPE kintsugi_(\\w+)").matcher(text).results();
     assertThat(Files.readString(Path.of("docs/reference/metrics.md")))
         .contains(exported.map(match -> "`" + match.group(1) + "`").toList());
+  }
+
+  private MetricGroup group(String name) {
+    var snapshot =
+        bus.request(MetricsContract.GET_SNAPSHOT, new GetSnapshot(List.of(name))).await();
+    return Objects.requireNonNull(snapshot.groups().get(name));
+  }
+
+  @Test
+  @DisplayName("D3: hardware is absent, present or unknown, and has series only while present")
+  void reportsHardwareState(@TempDir Path root) throws IOException {
+    var config = new JsonObject().put("hostRoot", root.toString()).put("hostPollMillis", 20);
+    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    assertThat(group("scst")).isEqualTo(MetricGroup.ABSENT);
+    assertThat(scrape())
+        .contains("collector_present{collector=\"scst\"} 0")
+        .doesNotContain("kintsugi_scst_");
+
+    new HostTree(root).withScst();
+    assertThat(scrapeUntil("kintsugi_scst_sessions 2", "kintsugi_scst_luns 3"))
+        .contains("kintsugi_scst_luns 3");
+    assertThat(group("scst").values()).containsEntry("total_luns", 3.0);
+
+    var enabled = root.resolve(HostTree.TARGET + "enabled");
+    Files.delete(enabled);
+    Files.createSymbolicLink(enabled, enabled);
+    assertThat(scrapeUntil("collector_success{collector=\"scst\"} 0"))
+        .doesNotContain("kintsugi_scst_");
+    assertThat(group("scst").error()).contains("enabled");
+  }
+
+  @Test
+  void snapshotSummarizesStorageAndTasks() {
+    registerFakeSources();
+    deploy();
+    bus.publish(
+        ScanContract.SCAN_ENDED, new ScanEnded("scan-1", ScanState.COMPLETED, scan().progress()));
+    bus.publish(
+        ScanContract.SCAN_ENDED, new ScanEnded("scan-2", ScanState.FAILED, scan().progress()));
+    var tasks =
+        Map.of(
+            "pending_tasks",
+            3.0,
+            "running_tasks",
+            4.0,
+            "completed_tasks",
+            1.0,
+            "failed_tasks",
+            1.0,
+            "total_tasks",
+            9.0,
+            "avg_duration_seconds",
+            0.01);
+    assertThat(pollUntil(() -> group("tasks").values(), tasks::equals)).isEqualTo(tasks);
+    // The blank disk contributes no capacity.
+    assertThat(pollUntil(() -> group("storage").values(), values -> !values.isEmpty()))
+        .containsAllEntriesOf(
+            Map.of(
+                "total_repositories",
+                2.0,
+                "active_repositories",
+                1.0,
+                "available_bytes",
+                40.0,
+                "usage_percent",
+                60.0));
+    catalogDown = true;
+    assertThat(pollUntil(() -> group("tasks").state(), GroupState.UNKNOWN::equals))
+        .isEqualTo(GroupState.UNKNOWN);
+  }
+
+  @Test
+  void publishesSnapshotsOfAllGroups() {
+    var published = Promise.<NodeSnapshot>promise();
+    bus.subscribe(MetricsContract.SNAPSHOT_TAKEN, published::tryComplete);
+    var config = new JsonObject().put("snapshotMillis", 20);
+    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    assertThat(published.future().await().groups())
+        .containsOnlyKeys("system", "storage", "scst", "tape", "vtl", "tasks", "api");
+  }
+
+  @Test
+  void requestRatesCoverTheLastMinute() {
+    var window = new RequestRateWindow();
+    window.add(
+        new Usage(
+            "s3",
+            Map.of(
+                "requests_total{status=\"2xx\"}",
+                90L,
+                "request_duration_millis_total{method=\"GET\"}",
+                240L)),
+        0);
+    window.add(new Usage("rest", Map.of("requests_total{status=\"5xx\"}", 30L)), 30);
+    assertThat(window.summarize(59).values())
+        .isEqualTo(
+            Map.of(
+                "total_requests",
+                120.0,
+                "requests_per_second",
+                2.0,
+                "error_rate",
+                0.25,
+                "avg_latency_ms",
+                2.0));
+    assertThat(window.summarize(90).values())
+        .isEqualTo(Map.of("total_requests", 120.0, "requests_per_second", 0.0));
   }
 
   @Test

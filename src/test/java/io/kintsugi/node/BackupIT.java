@@ -82,6 +82,8 @@ class BackupIT {
 
       assertThat(runAs(token, "status").code()).isZero();
       assertThat(download(node, key)).isEqualTo(CONTENT);
+      assertThat(node.rest().get("/api/v1/monitoring/rules/HealStalled").path("threshold").asInt())
+          .isEqualTo(9);
       assertThat(cli("audit").toString()).containsSubsequence("restoreBackup", "createBackup");
       await()
           .atMost(Duration.ofMinutes(1))
@@ -105,6 +107,7 @@ class BackupIT {
       store.put("photos", "one", CONTENT);
     }
     cli("origins force disk-8 unhealthy --for 1h");
+    node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":9}");
     cli("users add viewer --permission monitoring:read");
   }
 

@@ -24,6 +24,8 @@ import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.ScrapeResult;
+import io.kintsugi.contract.NodeSnapshot;
+import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.OutageContract.OriginOutage;
 import io.kintsugi.contract.OutageContract.OutageReport;
@@ -450,6 +452,18 @@ public final class RestBusStubs {
   }
 
   private void stubStorage() {
+    var tasks = MetricGroup.present(Map.of("total_tasks", 3.0, "avg_duration_seconds", 0.5));
+    var unknown = MetricGroup.unknown("unavailable");
+    var absent = MetricGroup.ABSENT;
+    stub(
+        MetricsContract.GET_SNAPSHOT,
+        _ ->
+            new NodeSnapshot(
+                "node-1",
+                AT,
+                Map.of(
+                    "system", unknown, "storage", unknown, "api", unknown, "tasks", tasks, "scst",
+                    absent, "tape", absent, "vtl", absent)));
     stub(MetricsContract.SCRAPE, _ -> new ScrapeResult("kintsugi_objects_total 2500000\n"));
     stub(
         MetricsContract.QUERY_METRICS,

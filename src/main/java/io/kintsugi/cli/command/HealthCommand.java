@@ -22,6 +22,7 @@ public final class HealthCommand extends Subcommand implements Callable<Integer>
       table.row(
           component.getKey(), health.path("status").asText(), health.path("message").asText("-"));
     }
+    data.path("absent").forEach(name -> table.row(name.asText(), "absent", "-"));
     printTable(data, table);
     return status.equals("healthy") || status.equals("degraded")
         ? KintsugiCli.EXIT_OK

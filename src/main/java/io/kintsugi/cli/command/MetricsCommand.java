@@ -1,10 +1,10 @@
 package io.kintsugi.cli.command;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -32,8 +32,27 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
             .add("period", period)
             .add("metrics", names == null ? null : String.join(",", names));
     var data = api().get("/metrics/system" + query);
-    var table = new TextTable("METRIC", "VALUE");
-    addRows(table, "", data.path("metrics"));
+    var table = new TextTable("METRIC", "VALUE", "UNIT");
+    for (var metric : data.path("metrics").properties()) {
+      table.row(
+          metric.getKey(),
+          metric.getValue().path("value").asText(),
+          metric.getValue().path("unit").asText());
+    }
+    return printTable(data, table);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows current system, storage, task, API and hardware metrics.")
+  int show() {
+    var data = api().get("/api/v1/monitoring/metrics");
+    var table = new TextTable("GROUP", "METRIC", "VALUE");
+    for (var group : data.properties()) {
+      for (var field : group.getValue().properties()) {
+        table.row(group.getKey(), field.getKey(), field.getValue().asText());
+      }
+    }
     return printTable(data, table);
   }
 
@@ -45,16 +64,40 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     return root().print(AdminApiClient.object().put("prometheus", text), () -> out().print(text));
   }
 
-  /// Adds a row for each value below `node`, named by its dotted path.
-  private static void addRows(TextTable table, String prefix, JsonNode node) {
-    for (var field : node.properties()) {
-      var name = prefix + field.getKey();
-      var value = field.getValue();
-      if (value.isObject()) {
-        addRows(table, name + ".", value);
-      } else {
-        table.row(name, value.isArray() ? value.toString() : value.asText("-"));
+  @Command(mixinStandardHelpOptions = true, description = "Shows the history of a metric.")
+  int history(
+      @Parameters(paramLabel = "METRIC", description = "A Prometheus name.") String metric,
+      @Option(names = "--period", description = "Up to 24h; default: 1h.") @Nullable String period,
+      @Option(
+              names = "--points",
+              defaultValue = "12",
+              description = "Points per series; default: 12.")
+          int points,
+      @Option(
+              names = "--label",
+              paramLabel = "NAME=VALUE",
+              description = "Selects series; repeatable.")
+          @Nullable List<String> labels,
+      @Option(names = "--rate", description = "Shows a counter's increase per second.")
+          boolean rate) {
+    var query =
+        new QueryString()
+            .add("metric", metric)
+            .add("period", period)
+            .add("points", points)
+            .add("rate", rate)
+            .add("labels", labels == null ? null : String.join(",", labels));
+    var data = api().get("/api/v1/monitoring/series" + query);
+    var table = new TextTable("LABELS", "TIME", "VALUE");
+    for (var series : data.path("series")) {
+      for (var point : series.path("points")) {
+        var time = Instant.ofEpochSecond(point.path(0).asLong() / 1000);
+        table.row(series.path("labels").toString(), time.toString(), point.path(1).asText());
       }
     }
+    if (data.path("truncated").asBoolean()) {
+      err().println("kintsugi: more series match; select some with --label");
+    }
+    return printTable(data, table);
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.PolicyContract;
@@ -33,8 +34,10 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
@@ -120,8 +123,24 @@ public final class HealthResource {
   }
 
   private Future<RestResponse> components(RestRequest httpRequest) {
-    return checkAll()
-        .map(snapshot -> {
+    var checked = checkAll();
+    var groups = tryRequest(MetricsContract.GET_SNAPSHOT, new GetSnapshot(List.of("scst")));
+    var origins = tryRequest(OriginContract.LIST_ORIGINS, new ListOrigins());
+    var database =
+        checkCritical(
+            "database",
+            CatalogOriginContract.GET_CLUSTER,
+            new GetCluster(),
+            _ -> ComponentHealth.healthy("database", env.clock().instant()));
+    return Future.all(checked, groups, origins, database)
+        .map(_ -> {
+          var now = env.clock().instant();
+          var scst = ComponentHealth.hardware("scst", groups.result().value(), now);
+          var all = new ArrayList<>(checked.result().components());
+          all.add(database.result());
+          all.add(ComponentHealth.storage(origins.result().value(), now));
+          scst.ifPresent(all::add);
+          var snapshot = new HealthSnapshot(all, null, null);
           var worst = snapshot.worst();
           // The overall status reports unknown as degraded.
           var overall =
@@ -134,7 +153,9 @@ public final class HealthResource {
                   .put("timestamp", ResponseEnvelope.time(env.clock().instant()));
           var caller = httpRequest.principal();
           if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
-            body.put("version", version).put("components", components(snapshot));
+            body.put("version", version)
+                .put("components", components(snapshot))
+                .put("absent", scst.isEmpty() ? JsonArray.of("scst") : JsonArray.of());
           }
           int code =
               overall == ComponentHealth.Condition.UNHEALTHY
@@ -214,7 +235,7 @@ public final class HealthResource {
                 "catalog",
                 CatalogOriginContract.GET_CLUSTER,
                 new GetCluster(),
-                _ -> ComponentHealth.catalog(env.clock().instant()))
+                _ -> ComponentHealth.healthy("catalog", env.clock().instant()))
             .compose(component ->
                 gauges.map(response -> component.withWarning(lowSpaceWarning(response.value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());

@@ -1,6 +1,7 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
@@ -10,6 +11,7 @@ import io.kintsugi.rest.support.ComponentHealth;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.SnapshotJson;
 import io.kintsugi.web.DurationFormat;
 import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
@@ -40,8 +42,15 @@ public final class MetricsResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/metrics/system", this::system),
+        RestRoute.get("/api/v1/monitoring/metrics", _ -> snapshot()),
         RestRoute.get("/metrics/prometheus", _ -> prometheus()),
         RestRoute.get("/metrics", _ -> prometheus()));
+  }
+
+  private Future<RestResponse> snapshot() {
+    return env.bus()
+        .request(MetricsContract.GET_SNAPSHOT, new GetSnapshot(List.of()))
+        .map(snapshot -> RestResponse.data(SnapshotJson.of(snapshot)));
   }
 
   private Future<RestResponse> system(RestRequest httpRequest) {

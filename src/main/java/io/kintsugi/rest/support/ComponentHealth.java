@@ -1,5 +1,6 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.NodeSnapshot;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -10,6 +11,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// The health of one node component, as reported by the two health endpoints.
@@ -94,8 +96,50 @@ public record ComponentHealth(
         name, RunState.FAILED, critical ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
   }
 
-  public static ComponentHealth catalog(Instant now) {
-    return new ComponentHealth("catalog", RunState.RUNNING, Condition.HEALTHY, now, null);
+  public static ComponentHealth healthy(String name, Instant now) {
+    return new ComponentHealth(name, RunState.RUNNING, Condition.HEALTHY, now, null);
+  }
+
+  private static ComponentHealth unknown(String name, @Nullable String reason, Instant now) {
+    return new ComponentHealth(name, RunState.FAILED, Condition.UNKNOWN, now, reason);
+  }
+
+  /// Checks that a shard origin is usable and that none is nearly full.
+  ///
+  /// @param origins null if their state is unknown
+  public static ComponentHealth storage(@Nullable Origins origins, Instant now) {
+    if (origins == null) {
+      return unknown("storage", "the origin list is unavailable", now);
+    }
+    var usable = origins.origins().stream().filter(ComponentHealth::isUsable).toList();
+    if (usable.isEmpty()) {
+      return new ComponentHealth(
+          "storage", RunState.FAILED, Condition.UNHEALTHY, now, "no origin is usable");
+    }
+    var full =
+        usable.stream()
+            .filter(
+                origin -> origin.reportsCapacity() && origin.freeBytes() < origin.totalBytes() / 20)
+            .map(OriginState::id)
+            .toList();
+    return healthy("storage", now)
+        .withWarning(full.isEmpty() ? null : "more than 95% used: " + String.join(", ", full));
+  }
+
+  /// Describes optional hardware by its group in a snapshot. Returns nothing if it is absent.
+  ///
+  /// @param snapshot null if the metrics feature does not respond
+  public static Optional<ComponentHealth> hardware(
+      String name, @Nullable NodeSnapshot snapshot, Instant now) {
+    var group = snapshot == null ? null : snapshot.groups().get(name);
+    if (group == null) {
+      return Optional.of(unknown(name, "metrics are unavailable", now));
+    }
+    return switch (group.state()) {
+      case PRESENT -> Optional.of(healthy(name, now));
+      case UNKNOWN -> Optional.of(unknown(name, group.error(), now));
+      case ABSENT -> Optional.empty();
+    };
   }
 
   /// Summarizes the shard origins as one component, which is unhealthy if none is usable.

@@ -47,6 +47,11 @@ class RcloneOptionsTest {
   }
 
   @Test
+  void rcloneTrustsTheSameCertificates() {
+    assertThat(rclone(false, null).command()).containsSequence("--ca-cert", "/etc/kintsugi/ca.pem");
+  }
+
+  @Test
   void cacheModeFollowsOptions() {
     assertThat(rclone(false, null).command())
         .contains("--read-only")

@@ -9,6 +9,8 @@ import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.MetricValues;
+import io.kintsugi.contract.NodeSnapshot;
+import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.ScanContract;
@@ -128,6 +130,25 @@ class SystemResourceTest extends RestFixture {
     assertThat(scanner.getString("status")).isEqualTo("Failed");
     assertThat(scanner.getString("error_message")).isEqualTo("not responding");
     assertThat(data.getString("status")).isEqualTo("Degraded");
+  }
+
+  @Test
+  @DisplayName("D5: absent hardware is listed as absent, and unreadable hardware degrades the node")
+  void reportsDatabaseStorageAndScst() {
+    var health = client.get("/api/v1/health").json();
+    assertThat(health.getJsonObject("components").fieldNames())
+        .contains("database", "storage")
+        .doesNotContain("scst");
+    assertThat(health.getJsonArray("absent")).containsExactly("scst");
+
+    var unreadable = Map.of("scst", MetricGroup.unknown("access denied"));
+    stubs.respondWith(
+        MetricsContract.GET_SNAPSHOT, new NodeSnapshot("n", Instant.EPOCH, unreadable));
+    var degraded = client.get("/api/v1/health").json();
+    assertThat(degraded.getString("status")).isEqualTo("degraded");
+    assertThat(degraded.getJsonObject("components").getJsonObject("scst").getMap())
+        .containsEntry("status", "unknown")
+        .containsEntry("message", "access denied");
   }
 
   @Test

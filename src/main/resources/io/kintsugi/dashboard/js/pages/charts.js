@@ -27,7 +27,7 @@ const PANELS = [
   { title: 'Heal queue', formatValue: format.count, sources: [['heal_queue_due', 'Due'], ['heal_queue_waiting', 'Waiting'], ['heal_queue_running', 'Running'], ['heal_queue_unrecoverable', 'Unrecoverable']] },
   { title: 'Repair throughput', rate: true, formatValue: bytesPerSecond, sources: [['repaired_bytes_total', 'Written']] },
   { title: 'Scan throughput', formatValue: bytesPerSecond, sources: [['scan_rate_bytes_per_second', 'Scanned']] },
-  { title: 'Stored data', formatValue: format.bytes, sources: [['bytes_total', 'Objects']] },
+  { title: 'Stored data', formatValue: format.bytes, sources: [['stored_bytes', 'Objects']] },
   { title: 'Origin latency (p99)', formatValue: (seconds) => format.millis(seconds * 1000), sources: [['origin_latency_p99_seconds']] },
   { title: 'Origin free space', formatValue: format.bytes, sources: [['origin_free_bytes']] },
 ];

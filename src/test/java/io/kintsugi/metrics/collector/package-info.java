@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.metrics.collector;
+
+import org.jspecify.annotations.NullMarked;

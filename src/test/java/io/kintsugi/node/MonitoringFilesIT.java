@@ -1,0 +1,171 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import io.kintsugi.cli.CliResult;
+import io.kintsugi.metrics.collector.HostMetric;
+import io.kintsugi.metrics.collector.HostTree;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Checks the metrics of a running node, and the files in `deploy/monitoring` against them.
+@ExtendWith(NodeLogs.class)
+class MonitoringFilesIT {
+  private static final Path FILES = Path.of("deploy/monitoring").toAbsolutePath();
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final YAMLMapper YAML = new YAMLMapper();
+
+  @TempDir private static Path temp;
+  private static RunningNode node;
+
+  @BeforeAll
+  static void start() throws Exception {
+    var host = new HostTree(temp.resolve("host")).withScst().withTapeLibrary().withVtl();
+    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var config =
+        JsonObject.of("hostRoot", host.root().toString(), "mtx", host.mtx(), "pollMillis", 200);
+    verticles.getJsonObject("verticles").getJsonObject("metrics").put("config", config);
+    var file = Files.writeString(temp.resolve("verticles.json"), verticles.encode());
+    node =
+        RunningNode.start(
+            Files.createDirectory(temp.resolve("data")), "--verticles", file.toString());
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.createBucket("photos");
+      store.put("photos", "one", new byte[1000]);
+      store.get("photos", "one");
+    }
+    node.rest().get("/api/v1/monitoring/metrics");
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(scrape())
+                .contains(
+                    "kintsugi_s3_sent_bytes_total",
+                    "kintsugi_rest_requests_total",
+                    "kintsugi_objects_total",
+                    "kintsugi_heal_stalled"));
+  }
+
+  @AfterAll
+  static void stop() {
+    node.close();
+  }
+
+  private static String scrape() throws Exception {
+    return node.rest().text("/metrics");
+  }
+
+  private static JsonNode cli(String... args) {
+    var result = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), args);
+    assertThat(result.code()).as(result.toString()).isZero();
+    return result.json();
+  }
+
+  @Test
+  @DisplayName("D3: the snapshot has all groups, and host metrics are exported and documented")
+  void reportsAllGroups() throws Exception {
+    var snapshot = cli("metrics", "show", "--json");
+    assertThat(snapshot.findValuesAsText("state")).hasSize(7).containsOnly("present");
+    assertThat(snapshot.at("/tape/occupied_slots").asInt()).isEqualTo(2);
+    assertThat(snapshot.at("/storage/total_repositories").asInt()).isEqualTo(8);
+    assertThat(snapshot.at("/storage/total_disks").asInt()).isEqualTo(1);
+    assertThat(snapshot.at("/api/total_requests").asInt()).isGreaterThanOrEqualTo(3);
+    var names = Stream.of(HostMetric.values()).map(HostMetric::metricName).toList();
+    assertThat(scrape()).contains(names.stream().map(name -> "\nkintsugi_" + name + " ").toList());
+    assertThat(Files.readString(Path.of("docs/reference/metrics.md"))).contains(names);
+  }
+
+  @Test
+  @DisplayName("D5: health covers the database, storage and SCST")
+  void reportsComponentHealth() {
+    var components = cli("health", "--json").path("components");
+    assertThat(components.at("/database/status").asText()).isEqualTo("healthy");
+    assertThat(components.at("/scst/status").asText()).isEqualTo("healthy");
+    assertThat(components.at("/storage/status").asText()).isIn("healthy", "degraded");
+  }
+
+  @Test
+  void promtoolObjectsOnlyToThePrescribedName() throws Exception {
+    Files.writeString(temp.resolve("metrics.txt"), scrape());
+    var result = new CommandRunner(temp).run("sh", "-c", "promtool check metrics < metrics.txt");
+    assertThat(result.output().lines().filter(line -> !line.isBlank()))
+        .singleElement()
+        .asString()
+        .startsWith("kintsugi_objects_total ");
+  }
+
+  @Test
+  void everyRuleIsTestedAndPasses() throws Exception {
+    var tests = FILES.resolve("rules.test.yml");
+    assertThat(YAML.readTree(tests.toFile()).findValuesAsText("alertname"))
+        .containsAll(YAML.readTree(FILES.resolve("rules.yml").toFile()).findValuesAsText("alert"));
+    var promtool = new CommandRunner(temp);
+    promtool.runChecked("promtool", "test", "rules", tests.toString());
+    promtool.runChecked(
+        "promtool", "check", "config", "--syntax-only", FILES.resolve("prometheus.yml").toString());
+  }
+
+  @Test
+  void dashboardQueriesAreValidPromQl() throws Exception {
+    var rules =
+        expressions("grafana-dashboard.json").stream()
+            .map(
+                query -> Map.of("record", "query", "expr", query.replace("$__rate_interval", "1m")))
+            .toList();
+    var file = temp.resolve("queries.yml").toFile();
+    YAML.writeValue(file, Map.of("groups", List.of(Map.of("name", "dashboard", "rules", rules))));
+    new CommandRunner(temp)
+        .runChecked("promtool", "check", "rules", "--lint=none", file.toString());
+  }
+
+  @Test
+  void rulesAndDashboardUseExistingMetricsAndLabels() throws Exception {
+    var expressions = new ArrayList<>(expressions("rules.yml"));
+    expressions.addAll(expressions("grafana-dashboard.json"));
+    assertThat(expressions).hasSizeGreaterThan(30);
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> {
+          var samples = scrape().lines().toList();
+          expressions.forEach(expression -> assertExported(expression, samples));
+        });
+  }
+
+  private static void assertExported(String expression, List<String> samples) {
+    var labels = new ArrayList<>(matches("(\\w+)=\"", expression));
+    matches("by \\(([^)]*)\\)", expression)
+        .forEach(list -> labels.addAll(List.of(list.split(", ", -1))));
+    // Prometheus adds these.
+    labels.removeAll(List.of("job", "instance"));
+    for (var metric : matches("\\b((?:kintsugi|jvm)_\\w+)", expression)) {
+      assertThat(samples)
+          .filteredOn(sample -> sample.startsWith(metric + " ") || sample.startsWith(metric + "{"))
+          .as("%s with labels %s", metric, labels)
+          .anyMatch(sample -> matches("(\\w+)=\"", sample).containsAll(labels));
+    }
+  }
+
+  private static List<String> matches(String pattern, String text) {
+    return Pattern.compile(pattern).matcher(text).results().map(match -> match.group(1)).toList();
+  }
+
+  private static List<String> expressions(String file) throws Exception {
+    return YAML.readTree(FILES.resolve(file).toFile()).findValuesAsText("expr");
+  }
+}
