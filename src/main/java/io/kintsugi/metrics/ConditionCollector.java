@@ -16,6 +16,13 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
@@ -73,6 +80,8 @@ final class ConditionCollector {
 
   private Map<String, Boolean> services = Map.of();
   private @Nullable List<OriginState> fileOrigins;
+  private @Nullable List<NodeRow> nodes;
+  private @Nullable FenceState fence;
   private @Nullable Map<String, Instant> bucketCreationTimes;
 
   /// Null until the scan history has been read.
@@ -92,6 +101,13 @@ final class ConditionCollector {
         .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
     poll(this::pollServices);
     poll(this::pollScans);
+    poll(() ->
+        request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
+            .onComplete(
+                result -> nodes = result.succeeded() ? currentNodes(result.result()) : null));
+    poll(() ->
+        request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+            .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
     poll(this::pollHealRequests);
     poll(() ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
@@ -115,22 +131,22 @@ final class ConditionCollector {
   }
 
   private Future<?> pollServices() {
-    var nodes = new ArrayList<NodeInfo>();
+    var infos = new ArrayList<NodeInfo>();
     var requests =
         Stream.concat(
                 Stream.of(MemberContract.GET_NODE),
                 env.bus().reachablePeers().stream().map(MemberContract.GET_NODE::onNode))
-            .map(call -> request(call, new GetNode()).onSuccess(nodes::add))
+            .map(call -> request(call, new GetNode()).onSuccess(infos::add))
             .toList();
     return Future.all(requests)
-        .compose(_ -> checkServices(nodes))
+        .compose(_ -> checkServices(infos))
         .onComplete(result -> services = result.succeeded() ? result.result() : Map.of());
   }
 
   /// A service is down if it failed to deploy on any reachable node, or if its status says so.
-  private Future<Map<String, Boolean>> checkServices(List<NodeInfo> nodes) {
+  private Future<Map<String, Boolean>> checkServices(List<NodeInfo> infos) {
     var up = new TreeMap<String, Boolean>();
-    nodes.stream()
+    infos.stream()
         .flatMap(node -> node.verticles().stream())
         .forEach(verticle ->
             up.merge(verticle.name(), verticle.state().equals("deployed"), Boolean::logicalAnd));
@@ -197,6 +213,9 @@ final class ConditionCollector {
     if (fileOrigins != null && collector.isKnown(MetricDefinition.ORIGINS)) {
       resources.put("origin", origins().stream().map(OriginState::id).toList());
     }
+    if (nodes != null) {
+      resources.put("node", nodes.stream().map(NodeRow::name).toList());
+    }
     return resources;
   }
 
@@ -210,6 +229,9 @@ final class ConditionCollector {
       }
     }
     collectNodes(sink);
+    if (fence != null) {
+      sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
+    }
     services.forEach(
         (name, up) -> sink.accept(ConditionGauge.SERVICE_UP, Map.of("service", name), up ? 1 : 0));
     lastFailureByTaskType.forEach((type, time) ->
@@ -228,12 +250,19 @@ final class ConditionCollector {
   }
 
   private void collectNodes(GaugeSink sink) {
-    var up = new TreeMap<String, Boolean>();
-    origins().forEach(origin -> up.put(nodeOf(origin), false));
-    env.bus().reachablePeers().forEach(node -> up.put(node, true));
-    up.put(env.node(), true);
-    up.forEach(
-        (node, alive) -> sink.accept(ConditionGauge.NODE_UP, Map.of("node", node), alive ? 1 : 0));
+    for (var node : requireNonNullElse(nodes, List.<NodeRow>of())) {
+      boolean up =
+          node.name().equals(env.node())
+              || (node.live() && env.bus().reachablePeers().contains(node.name()));
+      sink.accept(ConditionGauge.NODE_UP, Map.of("node", node.name()), up ? 1 : 0);
+    }
+  }
+
+  /// Omits the former names of a node that runs alone.
+  private List<NodeRow> currentNodes(NodeRows registered) {
+    return registered.rows().stream()
+        .filter(node -> node.address() != null || node.name().equals(env.node()))
+        .toList();
   }
 
   private void collectHealProgress(GaugeSink sink) {

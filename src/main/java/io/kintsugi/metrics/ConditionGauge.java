@@ -8,6 +8,7 @@ enum ConditionGauge {
   ORIGIN_USED_RATIO("Used fraction of the origin's capacity"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
   NODE_UP("1 if the node is alive"),
+  CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),
   OBJECTS_DEGRADED("Objects that survive fewer losses than their bucket's layout should"),
   HEAL_STALLED("1 if heal tasks are queued and none has completed for two minutes"),
   TASK_FAILURE_AGE_SECONDS("Time since a scan or heal last failed, or since 1970 if none has"),

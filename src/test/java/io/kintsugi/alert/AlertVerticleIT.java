@@ -40,7 +40,9 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyStore;
 import java.security.SecureRandom;
+import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +58,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(180)
 class AlertVerticleIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final String TRUST_STORE = "javax.net.ssl.trustStore";
   private static final String FIRING = "firing: Origin disk-1 is down";
   private static final String RESOLVED = "resolved: Origin disk-1 is down";
 
@@ -371,6 +374,41 @@ class AlertVerticleIT {
           .atMost(TIMEOUT)
           .until(() ->
               smtp.output().contains("Subject: [Kintsugi] CRITICAL: x  Bcc: evil@example.com"));
+    }
+  }
+
+  @Test
+  void mailServerCertificateMustMatchItsName() throws Exception {
+    var key = directory.resolve("smtp.key").toString();
+    var certificate = directory.resolve("smtp.pem").toString();
+    var openssl =
+        "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout %s -out %s"
+            .formatted(key, certificate);
+    assertThat(
+            new ProcessBuilder(openssl.split(" ", -1))
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start()
+                .waitFor())
+        .isZero();
+    var trusted = KeyStore.getInstance("JKS");
+    trusted.load(null, null);
+    try (var in = Files.newInputStream(Path.of(certificate));
+        var out = Files.newOutputStream(directory.resolve("trusted"))) {
+      trusted.setCertificateEntry(
+          "smtp", CertificateFactory.getInstance("X.509").generateCertificate(in));
+      trusted.store(out, new char[0]);
+    }
+    System.setProperty(TRUST_STORE, directory.resolve("trusted").toString());
+    try (var smtp = ReceiverProcess.smtp(directory, "--tlscert", certificate, "--tlskey", key)) {
+      var server = "'type':'email','from':'a@b','to':['c@d'],'smtpPort':" + smtp.port();
+      addChannel("'name':'right','smtpHost':'localhost'," + server);
+      addChannel("'name':'wrong','smtpHost':'127.0.0.1'," + server);
+      assertThat(client.request(AlertContract.TEST_CHANNEL, new ChannelName("right")).error())
+          .isNull();
+      assertThat(client.request(AlertContract.TEST_CHANNEL, new ChannelName("wrong")).error())
+          .contains("No subject alternative names");
+    } finally {
+      System.clearProperty(TRUST_STORE);
     }
   }
 }

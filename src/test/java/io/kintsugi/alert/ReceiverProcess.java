@@ -9,6 +9,8 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 
 /// A real notification receiver that a test starts on a free loopback port.
 record ReceiverProcess(Process process, int port, Path log) implements AutoCloseable {
@@ -34,18 +36,13 @@ record ReceiverProcess(Process process, int port, Path log) implements AutoClose
   }
 
   /// Starts an SMTP server that prints each message to its log.
-  static ReceiverProcess smtp(Path directory) throws IOException {
+  static ReceiverProcess smtp(Path directory, String... options) throws IOException {
     int port = freePort();
-    return start(
-        directory,
-        port,
-        "aiosmtpd",
-        "--nosetuid",
-        "--listen",
-        "127.0.0.1:" + port,
-        "--class",
-        "aiosmtpd.handlers.Debugging",
-        "stdout");
+    var command =
+        new ArrayList<>(List.of("aiosmtpd", "--nosetuid", "--listen", "127.0.0.1:" + port));
+    command.addAll(List.of(options));
+    command.addAll(List.of("--class", "aiosmtpd.handlers.Debugging", "stdout"));
+    return start(directory, port, command.toArray(String[]::new));
   }
 
   private static int freePort() throws IOException {

@@ -7,6 +7,7 @@ import io.kintsugi.alert.WebhookReceiver;
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.rest.OpenApiValidator;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -37,13 +38,7 @@ class AlertsIT {
 
   @BeforeAll
   static void startNode() throws Exception {
-    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
-    var entries = verticles.getJsonObject("verticles");
-    entries
-        .getJsonObject("metrics")
-        .put("config", JsonObject.of("pollMillis", 200, "sampleMillis", 100));
-    entries.getJsonObject("alert").put("config", JsonObject.of("evaluationMillis", 100));
-    var file = Files.writeString(data.resolve("verticles.json"), verticles.encode());
+    var file = writeFastVerticles(data);
     webhook = new WebhookReceiver();
     disks = SmallDisks.mount(data.resolve("origins"), DISKS + 1, DISK_BYTES);
     node = disks.startNode(data, DISKS, 256 << 10, "--verticles", file.toString());
@@ -53,6 +48,17 @@ class AlertsIT {
       store.put("drill", "object", NodeS3Client.randomBytes(1, 1_000_000));
     }
     node.rest().awaitFullRedundancy();
+  }
+
+  /// Writes a `verticles.json` that samples metrics and evaluates rules ten times per second.
+  static Path writeFastVerticles(Path directory) throws IOException {
+    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var entries = verticles.getJsonObject("verticles");
+    entries
+        .getJsonObject("metrics")
+        .put("config", JsonObject.of("pollMillis", 200, "sampleMillis", 100));
+    entries.getJsonObject("alert").put("config", JsonObject.of("evaluationMillis", 100));
+    return Files.writeString(directory.resolve("verticles.json"), verticles.encode());
   }
 
   @AfterAll

@@ -45,10 +45,15 @@ final class RunningCluster implements AutoCloseable {
 
   /// Starts the nodes at the same time, each with this many local disks.
   RunningCluster start(int disks, String... names) {
+    return start(List.of("--origins", Integer.toString(disks)), names);
+  }
+
+  /// Starts the nodes at the same time, with these flags in addition to those of the cluster.
+  RunningCluster start(List<String> extraFlags, String... names) {
     List.of(names).forEach(this::membershipPort);
     var starts = new ArrayList<CompletableFuture<?>>();
     for (var name : names) {
-      var flags = flags(name, "--origins", Integer.toString(disks));
+      var flags = flags(name, extraFlags.toArray(String[]::new));
       starts.add(
           CompletableFuture.runAsync(
               () -> nodes.put(name, RunningNode.start(data(name), flags)),

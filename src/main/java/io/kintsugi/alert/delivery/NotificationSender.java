@@ -37,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import javax.net.ssl.SSLException;
 
 /// Makes one delivery attempt over HTTP or SMTP.
 ///
@@ -99,6 +100,10 @@ public final class NotificationSender {
   private static KintsugiException describe(Throwable cause) {
     if (cause instanceof KintsugiException failure) {
       return failure;
+    }
+    // The outer exception of a failed TLS handshake does not say why it failed.
+    if (cause instanceof SSLException && cause.getCause() instanceof SSLException reason) {
+      return describe(reason);
     }
     // The HTTP client's timeout message quotes the URL's path.
     var text =
@@ -239,6 +244,9 @@ public final class NotificationSender {
   }
 
   /// TLS connects by name, because the certificate check needs it and rules out other servers.
+  ///
+  /// The host name verification algorithm must stay unset. The mail client then verifies the name,
+  /// but it turns verification off if any algorithm is configured.
   private static MailConfig mailConfig(Channel channel, SmtpSettings smtp, InetAddress address) {
     var config =
         new MailConfig()
@@ -250,7 +258,6 @@ public final class NotificationSender {
                 smtp.security() == SmtpSecurity.STARTTLS
                     ? StartTLSOptions.REQUIRED
                     : StartTLSOptions.DISABLED)
-            .setHostnameVerificationAlgorithm("HTTPS")
             .setConnectTimeout(CONNECT_TIMEOUT_MILLIS)
             .setIdleTimeout(RESPONSE_TIMEOUT_MILLIS)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS)
