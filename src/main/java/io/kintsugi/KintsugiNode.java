@@ -9,6 +9,8 @@ import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
@@ -479,6 +481,7 @@ final class KintsugiNode {
     var pool = config.pool();
     json.put("keyFile", keyFile(config).toString())
         .put("dataFolder", config.dataDir().toString())
+        .put("zone", config.cluster() == null ? null : config.cluster().zone())
         .put("origins", list)
         .put(
             "pool",
@@ -518,6 +521,9 @@ final class KintsugiNode {
     var shutdown = config.shutdown();
     stopping = true;
     publishStates(false);
+    VertxEnvironment.of(vertx, new JsonObject())
+        .bus()
+        .publish(MemberContract.NODE_STOPPING, new NodeStopping());
     LOG.info(
         "Draining requests delayMillis={} timeoutMillis={}",
         shutdown.delay().toMillis(),

@@ -4,6 +4,7 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// The settings of a node that is part of a cluster.
 ///
@@ -11,13 +12,15 @@ import java.util.List;
 /// @param membershipPort the Hazelcast port
 /// @param certificatesDir holds `ca.pem`, `node.pem` and `node.key`
 /// @param peerTimeout how long another node may leave heartbeats unanswered
+/// @param zone shared by nodes that can fail together, or null
 public record ClusterConfig(
     InetAddress address,
     int membershipPort,
     int busPort,
     Peers peers,
     Path certificatesDir,
-    Duration peerTimeout) {
+    Duration peerTimeout,
+    @Nullable String zone) {
   /// How a node finds the others.
   public sealed interface Peers {}
 

@@ -56,6 +56,11 @@ final class ClusterOptions {
           "Silence after which another node is unreachable (KINTSUGI_PEER_TIMEOUT), default 2s.")
   private @Nullable String peerTimeout;
 
+  @Option(
+      names = "--zone",
+      description = "Label shared by nodes that can fail together, such as a rack (KINTSUGI_ZONE).")
+  private @Nullable String zone;
+
   /// Returns null for a single node.
   @Nullable ClusterConfig resolve(Map<String, String> env, TomlConfig file, String node) {
     var table = requireNonNullElse(file.cluster(), TomlConfig.Cluster.EMPTY);
@@ -86,13 +91,15 @@ final class ClusterOptions {
             "CLUSTER_BUS_PORT",
             Objects.toString(table.busPort(), null),
             "" + (port + 1));
+    var zoneLabel = resolveString(zone, env, "ZONE", table.zone(), "").strip();
     return new ClusterConfig(
         resolvePrivateAddress(parts.group(1)),
         port,
         parsePort("--cluster-bus-port", busPortText),
         parsePeers(peerList),
         Path.of(certsDir).toAbsolutePath(),
-        parseTimeout(resolveString(peerTimeout, env, "PEER_TIMEOUT", table.peerTimeout(), "2s")));
+        parseTimeout(resolveString(peerTimeout, env, "PEER_TIMEOUT", table.peerTimeout(), "2s")),
+        zoneLabel.isEmpty() ? null : zoneLabel);
   }
 
   static void requireValidNodeName(String node) {

@@ -68,8 +68,9 @@ record TomlConfig(
       @JsonProperty("bus_port") @Nullable Integer busPort,
       @Nullable List<String> peers,
       @Nullable String certs,
-      @JsonProperty("peer_timeout") @Nullable String peerTimeout) {
-    static final Cluster EMPTY = new Cluster(null, null, null, null, null);
+      @JsonProperty("peer_timeout") @Nullable String peerTimeout,
+      @Nullable String zone) {
+    static final Cluster EMPTY = new Cluster(null, null, null, null, null, null);
   }
 
   record S3(

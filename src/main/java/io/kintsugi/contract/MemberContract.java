@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,12 @@ public final class MemberContract {
       new RpcMethod<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class).local();
   public static final RpcMethod<GetLogLevels, LogLevels> GET_LOG_LEVELS =
       new RpcMethod<>("member.call.get-log-levels.v1", GetLogLevels.class, LogLevels.class).local();
+
+  /// Published when this node starts to drain its requests before it exits.
+  public static final Topic<NodeStopping> NODE_STOPPING =
+      new Topic<>("member.event.stop-requested.v1", NodeStopping.class).local();
+
+  public record NodeStopping() {}
 
   public record GetNode() {}
 

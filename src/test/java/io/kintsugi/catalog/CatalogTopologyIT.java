@@ -46,7 +46,8 @@ class CatalogTopologyIT {
   }
 
   private static OriginReport report(String id, OriginKind kind) {
-    return new OriginReport(OriginDefinition.of(id, kind, Map.of()), 0, id, null, null, null);
+    return new OriginReport(
+        OriginDefinition.of(id, kind, Map.of()), 0, id, null, null, null, false);
   }
 
   private List<String> claim(

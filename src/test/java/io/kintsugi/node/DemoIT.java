@@ -60,6 +60,19 @@ class DemoIT {
   }
 
   @Test
+  @Tag("long")
+  void clusterServesEveryObjectWhileANodeIsDead() throws Exception {
+    var result = demo(createSourceTree().toString(), "--nodes", "3", "--seed", "0");
+    assertThat(result.exitCode()).as(result.output()).isZero();
+    assertThat(result.output())
+        .contains(
+            "6+3",
+            "8 of 12 disks are online",
+            "0 further losses (nodes: 0)",
+            "Every object was readable while n1 was dead");
+  }
+
+  @Test
   void rejectsNonEmptyDataDirectory() throws Exception {
     var result = demo(createSourceTree().toString(), "--data", workDir.resolve("tree").toString());
     assertThat(result.exitCode()).isEqualTo(2);

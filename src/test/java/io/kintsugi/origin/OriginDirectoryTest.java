@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
@@ -53,7 +55,7 @@ class OriginDirectoryTest {
 
   private void putPeer(OriginDefinition definition, long version, long validMillis) {
     var state = TopologyFixture.disk(definition.id(), "b");
-    var report = new OriginReport(definition, version, null, "east", state, null);
+    var report = new OriginReport(definition, version, null, "east", state, null, false);
     fixture.originDirectory.owners.put(definition.id(), new OriginOwner("b", report, validMillis));
     fixture.publish(OriginContract.DIRECTORY_CHANGED, new DirectoryChanged("b", true));
   }
@@ -103,6 +105,18 @@ class OriginDirectoryTest {
     await().until(() -> fixture.state("b-disk").health() == HealthStatus.UNHEALTHY);
     assertThat(fixture.state("b-disk").writable()).isFalse();
     assertThat(fixture.state("b-disk").reason()).isEqualTo("node b is not responding");
+  }
+
+  @Test
+  void stoppingNodeAnnouncesItAndLetsItsReportsExpire() throws Exception {
+    var deployment = fixture.origin("disk").start();
+    var owners = fixture.originDirectory.owners.values();
+
+    fixture.publish(MemberContract.NODE_STOPPING, new NodeStopping());
+    await().until(() -> owners.stream().allMatch(owner -> owner.report().stopping()));
+    fixture.stop(deployment);
+
+    assertThat(owners).extracting(OriginOwner::validMillis).containsExactly(0L);
   }
 
   @Test

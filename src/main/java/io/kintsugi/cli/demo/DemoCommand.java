@@ -29,6 +29,9 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
   private static final long SPACE_BYTES = 500_000_000;
   private static final int UNRECOVERABLE_OBJECTS = 10;
 
+  private static final int MIN_NODES = 3;
+  private static final int MAX_NODES = 5;
+
   /// Keeps a chosen seed short enough to type.
   private static final long SEED_MASK = 0xFFFF_FFFFL;
 
@@ -46,6 +49,12 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
       paramLabel = "DIR",
       description = "Data directory, which must be new or empty; default: a temporary one.")
   private @Nullable Path data;
+
+  @Option(
+      names = "--nodes",
+      paramLabel = "N",
+      description = "Runs a cluster of 3 to 5 nodes and kills one, instead of damaging disks.")
+  private @Nullable Integer nodes;
 
   @Option(names = "--keep", description = "Keeps the data directory afterwards.")
   private boolean keep;
@@ -75,6 +84,9 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     var sourceDirectory =
         source == null ? Path.of(System.getProperty("java.home"), "lib") : source.toAbsolutePath();
     var files = DemoSourceFile.listAll(sourceDirectory);
+    if (nodes != null) {
+      return runCluster(nodes, files);
+    }
     var directory = createDataDirectory();
     requireSpace(directory, files.stream().mapToLong(DemoSourceFile::bytes).sum());
     var log = directory.resolveSibling(directory.getFileName() + ".log");
@@ -115,6 +127,43 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     node.awaitExit();
   }
 
+  private int runCluster(int count, List<DemoSourceFile> files) {
+    if (count < MIN_NODES || count > MAX_NODES || beyondParity || ui) {
+      throw new CliException(
+          "USAGE",
+          "--nodes must be %d to %d and excludes --beyond and --ui"
+              .formatted(MIN_NODES, MAX_NODES));
+    }
+    var directory = createDataDirectory();
+    requireSpace(directory, files.stream().mapToLong(DemoSourceFile::bytes).sum());
+    var progress = root().json() ? err() : out();
+    int victim = Math.floorMod(seed == null ? System.nanoTime() : seed, count);
+    // The logs are in the data directory, so all of it is kept after a failure.
+    try (var cluster =
+        new DemoCluster(
+            directory,
+            () -> {
+              if (!failed) {
+                cleanUp(directory, null);
+              }
+            })) {
+      try {
+        progress.printf(
+            "Start PostgreSQL and %d nodes with %d disks each%n",
+            count, DemoCluster.DISKS_PER_NODE);
+        cluster.start(count);
+        new ClusterDemoScenario(progress, cluster).run(files, victim);
+      } catch (CliException e) {
+        failed = true;
+        err().println("kintsugi: " + e.getMessage());
+        err().println("kintsugi: the logs and data are in " + directory);
+        return KintsugiCli.EXIT_FAILED;
+      }
+    }
+    var result = AdminApiClient.object().put("nodes", count).put("objects", files.size());
+    return root().print(result.put("killed", DemoCluster.nameOf(victim)), () -> {});
+  }
+
   private Path createDataDirectory() {
     try {
       if (data == null) {
@@ -146,12 +195,12 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     }
   }
 
-  private void cleanUp(Path directory, Path log) {
+  private void cleanUp(Path directory, @Nullable Path log) {
     if (keep || data != null) {
       return;
     }
     try (var paths = Files.walk(directory)) {
-      if (!failed) {
+      if (!failed && log != null) {
         Files.deleteIfExists(log);
       }
       for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -56,12 +57,18 @@ final class DemoNode implements AutoCloseable {
   ///
   /// @param afterStop runs after the node has stopped, including on JVM shutdown
   static DemoNode start(Path data, Path log, Runnable afterStop) {
+    return start(data, log, Map.of(), afterStop);
+  }
+
+  /// Starts the node with additional environment variables.
+  static DemoNode start(Path data, Path log, Map<String, String> settings, Runnable afterStop) {
     try {
       Files.createDirectories(data);
       var builder = new ProcessBuilder(command(data)).redirectErrorStream(true);
       // Avoid picking up a kintsugi.toml in the user's working directory.
       builder.directory(data.toFile());
       NOT_INHERITED.forEach(builder.environment()::remove);
+      builder.environment().putAll(settings);
       builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
       var node = new DemoNode(builder.start(), log, afterStop);
       Runtime.getRuntime().addShutdownHook(new Thread(node::close, "stop-demo-node"));
@@ -166,6 +173,11 @@ final class DemoNode implements AutoCloseable {
 
   URI s3() {
     return URI.create(ready.join().group(2));
+  }
+
+  /// Ends the process with SIGKILL.
+  void kill() {
+    process.destroyForcibly().onExit().join();
   }
 
   /// Stops the node, killing it after a timeout.

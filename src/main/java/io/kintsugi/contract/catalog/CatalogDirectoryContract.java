@@ -38,13 +38,15 @@ public final class CatalogDirectoryContract {
   /// @param zone the zone label of the node, or null
   /// @param state null unless the origin is running
   /// @param startFailure why the origin could not be started, or null
+  /// @param stopping whether the node is about to exit, so that no new write should begin
   public record OriginReport(
       OriginDefinition definition,
       long version,
       @Nullable String configuredId,
       @Nullable String zone,
       @Nullable OriginState state,
-      @Nullable String startFailure) {}
+      @Nullable String startFailure,
+      boolean stopping) {}
 
   /// The directory, ordered by origin id.
   public record OriginOwners(List<OriginOwner> owners) {

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListOriginOwners;
@@ -77,6 +78,7 @@ public final class OriginDirectory {
   private @Nullable Promise<Void> nextHeartbeat;
   private @Nullable String formerName;
   private boolean started;
+  private boolean stopping;
   private boolean stopped;
 
   private record PeerReport(OriginOwner owner, long expiresAtNanos) {}
@@ -99,6 +101,13 @@ public final class OriginDirectory {
   /// Claims and deploys this node's origins. Fails with CONFLICT, before it changes the directory,
   /// if the configuration contradicts it.
   public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+    env.bus()
+        .subscribe(
+            MemberContract.NODE_STOPPING,
+            _ -> {
+              stopping = true;
+              reportStateChange();
+            });
     env.bus().subscribe(PeerEvent.PEER_CHANGED, this::onPeerChanged);
     reachablePeers.addAll(env.bus().reachablePeers());
     var directory =
@@ -299,7 +308,8 @@ public final class OriginDirectory {
     var reports =
         registry.entries().stream()
             .filter(this::canHost)
-            .map(entry -> entry.toReport(configuredIds.get(entry.definition().id()), zone))
+            .map(
+                entry -> entry.toReport(configuredIds.get(entry.definition().id()), zone, stopping))
             .toList();
     return env.bus()
         .request(

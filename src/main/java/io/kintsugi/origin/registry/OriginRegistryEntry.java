@@ -126,8 +126,10 @@ final class OriginRegistryEntry {
     return hostedHere || peerDefinition == null ? definition : peerDefinition;
   }
 
-  OriginReport toReport(@Nullable String configuredId, @Nullable String nodeZone) {
-    return new OriginReport(definition, version, configuredId, nodeZone, state, deployFailure);
+  OriginReport toReport(
+      @Nullable String configuredId, @Nullable String nodeZone, boolean stopping) {
+    return new OriginReport(
+        definition, version, configuredId, nodeZone, state, deployFailure, stopping);
   }
 
   void setProbeInterval(Duration interval) {
@@ -216,6 +218,10 @@ final class OriginRegistryEntry {
     if (reason == null && overCapacity) {
       reason = "the configured capacity is exhausted";
     }
+    boolean stopping = peerReport != null && peerReport.stopping();
+    if (reason == null && stopping) {
+      reason = "node " + owner + " is stopping";
+    }
     return new OriginState(
         reported.id(),
         reported.kind(),
@@ -225,7 +231,7 @@ final class OriginRegistryEntry {
         reported.health(),
         reported.marker(),
         reported.incarnation(),
-        reported.writable() && definition.writeEnabled() && !draining && !overCapacity,
+        reported.writable() && definition.writeEnabled() && !draining && !overCapacity && !stopping,
         total,
         free,
         reported.freeInodes(),

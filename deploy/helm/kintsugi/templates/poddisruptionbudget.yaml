@@ -1,0 +1,10 @@
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "kintsugi.name" . }}
+  labels: {{- include "kintsugi.labels" . | nindent 4 }}
+spec:
+  # Placement guarantees that objects survive the loss of one node.
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "kintsugi.selector" . | nindent 6 }}

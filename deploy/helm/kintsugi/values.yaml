@@ -1,0 +1,52 @@
+# See docs/how-to/deploy-a-cluster.md.
+replicas: 3
+
+image:
+  # Build it from deploy/Dockerfile and push it to your registry.
+  repository: kintsugi
+  tag: ""
+  pullPolicy: IfNotPresent
+
+secrets:
+  # A Secret with the keys postgres.uri, cluster.key, admin.token, s3.access and s3.secret.
+  settings: kintsugi
+  # A Secret with ca.pem, node.pem and node.key from `kintsugi certs`.
+  bus: kintsugi-bus
+  # A Secret of type kubernetes.io/tls for the client ports.
+  tls: kintsugi-tls
+
+# Each volume should be a separate physical disk. The number cannot be changed after installation.
+disks:
+  count: 4
+  size: 100Gi
+  storageClass: ""
+
+# The data directory, which holds the content cache.
+data:
+  size: 20Gi
+  storageClass: ""
+
+heap: 2g
+resources:
+  requests:
+    cpu: "1"
+    memory: 4Gi
+  limits:
+    memory: 4Gi
+
+service:
+  type: ClusterIP
+
+# No two pods share a value of this node label. Use topology.kubernetes.io/zone for one per zone.
+antiAffinityTopologyKey: kubernetes.io/hostname
+nodeSelector: {}
+tolerations: []
+
+networkPolicy:
+  # Hazelcast has no TLS, so its port must be reachable only from the cluster's own pods.
+  enabled: true
+  # NetworkPolicyPeer entries that may use the client ports; empty allows all.
+  clients: []
+
+# More environment variables, as a map.
+env: {}
