@@ -56,14 +56,25 @@ final class DemoCluster implements AutoCloseable {
     for (int i = 0; i < count; i++) {
       settings.add(
           Map.of(
-              "KINTSUGI_NODE", names.get(i),
-              "KINTSUGI_ORIGINS", Integer.toString(DISKS_PER_NODE),
-              "KINTSUGI_POSTGRES", database,
-              "KINTSUGI_CLUSTER_KEY", key,
-              "KINTSUGI_CLUSTER_ADDRESS", addresses.get(i),
-              "KINTSUGI_CLUSTER_BUS_PORT", ports.get(count + i).toString(),
-              "KINTSUGI_CLUSTER_CERTS", certificates.resolve(names.get(i)).toString(),
-              "KINTSUGI_PEERS", String.join(",", addresses)));
+              "KINTSUGI_NODE",
+              names.get(i),
+              "KINTSUGI_ORIGINS",
+              Integer.toString(DISKS_PER_NODE),
+              "KINTSUGI_POSTGRES",
+              database,
+              "KINTSUGI_CLUSTER_KEY",
+              key,
+              "KINTSUGI_CLUSTER_ADDRESS",
+              addresses.get(i),
+              "KINTSUGI_CLUSTER_BUS_PORT",
+              ports.get(count + i).toString(),
+              "KINTSUGI_CLUSTER_CERTS",
+              certificates.resolve(names.get(i)).toString(),
+              // The nodes compete for one machine. A killed node is noticed at once regardless.
+              "KINTSUGI_PEER_TIMEOUT",
+              "15s",
+              "KINTSUGI_PEERS",
+              String.join(",", addresses)));
     }
     startNode(0);
     ParallelRunner.map(IntStream.range(1, count).boxed().toList(), this::startNode);
