@@ -158,6 +158,7 @@ class RestVerticleTest extends RestFixture {
           .contains("swagger-ui")
           .hasSizeGreaterThan(100_000);
     }
+    assertThat(client.call("HEAD", links.getFirst(), null).status()).isEqualTo(200);
     assertThat(client.get("/docs/..%2F..%2Flogback.xml").status()).isEqualTo(400);
   }
 
