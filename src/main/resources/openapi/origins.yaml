@@ -381,17 +381,21 @@ components:
          write_enabled, reserve_bytes, weight, drain]
       additionalProperties: false
 
+    OriginSetting:
+      type: [string, integer, boolean]
+      description: Text; a number or boolean, such as the bucket name 2026, is read as text
+
     OriginChange:
       type: object
       properties:
-        host: {type: string}
-        share: {type: string}
-        user: {type: string}
-        path: {type: string}
-        bucket: {type: string}
-        region: {type: string}
+        host: {$ref: "#/components/schemas/OriginSetting"}
+        share: {$ref: "#/components/schemas/OriginSetting"}
+        user: {$ref: "#/components/schemas/OriginSetting"}
+        path: {$ref: "#/components/schemas/OriginSetting"}
+        bucket: {$ref: "#/components/schemas/OriginSetting"}
+        region: {$ref: "#/components/schemas/OriginSetting"}
         endpoint: {type: string}
-        prefix: {type: string}
+        prefix: {$ref: "#/components/schemas/OriginSetting"}
         ca_file: {type: string}
         checksums: {type: [string, boolean]}
         payloads: {type: [string, boolean]}
@@ -403,7 +407,7 @@ components:
           description: >-
             Whether to detect external changes: true, false, or a polling interval such as 60s for
             backends without notifications
-        workgroup: {type: string}
+        workgroup: {$ref: "#/components/schemas/OriginSetting"}
         password_file: {type: string}
         password_env: {type: string}
         passphrase_file: {type: string}
@@ -458,14 +462,14 @@ components:
           description: >-
             Either shards (the default), or files to register existing files for federated buckets;
             a file origin never stores shards
-        host: {type: string}
-        share: {type: string}
-        user: {type: string}
-        path: {type: string}
-        bucket: {type: string}
-        region: {type: string}
+        host: {$ref: "#/components/schemas/OriginSetting"}
+        share: {$ref: "#/components/schemas/OriginSetting"}
+        user: {$ref: "#/components/schemas/OriginSetting"}
+        path: {$ref: "#/components/schemas/OriginSetting"}
+        bucket: {$ref: "#/components/schemas/OriginSetting"}
+        region: {$ref: "#/components/schemas/OriginSetting"}
         endpoint: {type: string}
-        prefix: {type: string}
+        prefix: {$ref: "#/components/schemas/OriginSetting"}
         ca_file: {type: string}
         checksums: {type: [string, boolean]}
         payloads: {type: [string, boolean]}
@@ -477,7 +481,7 @@ components:
           description: >-
             Whether to detect external changes: true, false, or a polling interval such as 60s for
             backends without notifications
-        workgroup: {type: string}
+        workgroup: {$ref: "#/components/schemas/OriginSetting"}
         password_file: {type: string}
         password_env: {type: string}
         passphrase_file: {type: string}

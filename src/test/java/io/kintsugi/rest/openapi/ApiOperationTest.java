@@ -8,6 +8,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonObject;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,6 +57,18 @@ class ApiOperationTest {
     var body = new JsonObject("{\"strategy\":{\"type\":\"fULL\",\"mode\":null}}");
     assertThat(operation("startScan").validateBody(body).encode())
         .isEqualTo("{\"strategy\":{\"type\":\"Full\"}}");
+  }
+
+  /// The command line sends `bucket=2026` as a number.
+  @Test
+  void originSettingMayBeNumber() {
+    for (var id : List.of("createOrigin", "updateOrigin")) {
+      var body = JsonObject.of("bucket", 2026, "user", 1000);
+      if (id.equals("createOrigin")) {
+        body.put("id", "a");
+      }
+      assertThat(operation(id).validateBody(body).getString("bucket")).isEqualTo("2026");
+    }
   }
 
   @Test
