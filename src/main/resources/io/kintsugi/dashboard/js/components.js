@@ -240,6 +240,16 @@ export function Field({ label, help, options, value, type = 'text', half, ...att
 }
 
 export function Overlays() {
-  const messages = toasts.use().map(({ message, tone }) => html`<div class="toast show tone-${tone}">${message}</div>`);
-  return html`${dialog.use()}<div class="toasts" role="status">${messages}</div>`;
+  const current = toasts.use();
+  const region = useRef();
+  // The most recently shown popover is above an open dialog.
+  useEffect(() => {
+    region.current.togglePopover(false);
+    region.current.togglePopover(true);
+  }, [current]);
+  return html`
+    ${dialog.use()}
+    <div class="toasts" role="status" popover="manual" ref=${region}>
+      ${current.map(({ message, tone }) => html`<div class="toast show tone-${tone}">${message}</div>`)}
+    </div>`;
 }

@@ -49,7 +49,9 @@ export function assessSafety({ data, error }, connected) {
   if (total('reduced')) return verdict('warning', `Your data is readable, but ${reduced}`, outage + tolerance);
   if (nodes < 1) return verdict('warning', 'Your data is intact, but depends on every node.', tolerance);
   if (data.shared_devices?.length) {
-    return verdict('warning', 'Your data is intact, but some origins share a disk.', data.shared_devices[0].warning);
+    const [{ device, origins }] = data.shared_devices;
+    const risk = `${origins.length} origins are on the device ${device}. If it fails, they all fail.`;
+    return verdict('warning', 'Your data is intact, but some origins share a disk.', `${tolerance} ${risk}`);
   }
   return verdict('success', 'Your data is safe.', `No damage is known. ${tolerance}`);
 }

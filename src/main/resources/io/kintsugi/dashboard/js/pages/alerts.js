@@ -78,9 +78,10 @@ function Alerts({ tab, after }) {
 function RuleDialog({ rule }) {
   const names = useResource(`${API}/metric-names`, [], 0).data?.names ?? [];
   const [preview, setPreview] = useState();
-  const current = rule ?? { aggregation: 'last', window: '5m', comparison: 'above', for: '1m', severity: 'warning' };
+  const current = rule ?? { aggregation: 'avg', window: '5m', comparison: 'above', for: '1m', severity: 'warning' };
   async function submit(values, button) {
     const body = rule?.built_in ? values : { ...values, labels: format.pairs(values.labels) };
+    if (body.aggregation === 'last') body.window = '0s';
     if (button === 'preview') {
       setPreview(await request('POST', `${API}/rules/dry-run`, { name: rule?.name, ...body }));
       return;

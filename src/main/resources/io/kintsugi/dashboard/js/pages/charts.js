@@ -37,7 +37,7 @@ function Panel({ title, rate = false, formatValue, sources, period, actions }) {
     useResource(API + url`/series?metric=${metric}&period=${period}&points=${POINTS}&rate=${rate}`, [], RELOAD_MILLIS));
   const all = results.flatMap(({ data }, index) =>
     (data?.series ?? []).filter(({ points }) => points.length).map(({ labels, points }) => ({
-      label: sources[index][1] ?? labels.origin ?? (Object.values(labels).join(' ') || title),
+      label: sources[index][1] ?? labels.origin ?? (Object.values(labels).join(' ') || sources[index][0]),
       points,
     })));
   const resource = { data: results.every(({ data }) => data) && all, error: results.find(({ error }) => error)?.error };

@@ -128,12 +128,12 @@ export function OriginsPage() {
     ['Kind', (origin) => (origin.kind === 'local' ? 'Local' : origin.kind.toUpperCase())],
     ['Health', (origin) => html`<${Health} origin=${origin} outage=${outages?.origins.find((entry) => entry.id === origin.id)} />`],
     ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter'],
-    ['Median', (origin) => format.millis(origin.latency_p50_ms), 'number'],
-    ['p99', (origin) => format.millis(origin.latency_p99_ms), 'number'],
+    ['Latency p50', (origin) => format.millis(origin.latency_p50_ms), 'number'],
+    ['Latency p99', (origin) => format.millis(origin.latency_p99_ms), 'number'],
     ['', ({ id }) => html`<${DialogButton} label="Manage ${id}" dialog=${html`<${OriginDialog} id=${id} />`}>Manage<//>`, 'row-actions'],
   ];
   return html`
-    <${PageHeader} title="Nodes and origins" subtitle="The servers of this cluster and the storage behind them">
+    <${PageHeader} title="Nodes and origins" subtitle="The servers and the storage behind them">
       ${can('admin') && html`<${DialogButton} style="btn-primary" dialog=${html`<${AddOriginDialog} />`}><${Icon} name="plus-lg" /> Add origin<//>`}
     <//>
     ${outages?.blocked_by && html`<div class="alert alert-warning">${outages.message}</div>`}

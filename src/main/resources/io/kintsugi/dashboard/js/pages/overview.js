@@ -8,15 +8,18 @@ import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { HealProgress, ScanButton } from './tasks.js';
 
 const MAX_ALERTS = 4;
-const MAX_EVENTS = 7;
+const MAX_EVENTS = 6;
+const OLD_REPORT_MILLIS = 60_000;
+const HEAL_OUTCOMES = { healthy: 'Verified, no damage', retry: 'Heal failed, will retry', unrecoverable: 'Cannot be healed' };
 const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'inbox', secondary: 'question-circle' };
 
 function Verdict({ durability }) {
   const { tone, headline, detail } = assessSafety(durability, connection.use() !== 'disconnected');
+  const old = Date.now() - Date.parse(durability.data?.at) > OLD_REPORT_MILLIS;
   return html`
     <section class="verdict tone-${tone}" id="verdict" role="status">
       <${Icon} name=${VERDICT_ICONS[tone]} />
-      <div><h2>${headline}</h2><p>${detail}</p></div>
+      <div><h2>${headline}</h2><p>${detail}${old && html` Counted <${Time} value=${durability.data.at} />.`}</p></div>
     </section>`;
 }
 
@@ -79,7 +82,7 @@ function describe({ type, data }) {
     case 'issue_found':
       return [data.severity === 'Critical' ? 'danger' : 'warning', format.words(data.issue_type), object];
     case 'heal_ended':
-      if (data.outcome !== 'Healed') return [toneOf(data.outcome), `Heal ended: ${data.outcome.toLowerCase()}`, object];
+      if (data.outcome !== 'healed') return [toneOf(data.outcome), HEAL_OUTCOMES[data.outcome] ?? 'Heal ended', object];
       return ['success', `Healed ${format.plural(data.shards_repaired, 'shard')}`, object];
     case 'scan_ended':
       return [toneOf(data.status), `Scan ${data.status.toLowerCase()}`, `${data.scan_id} found ${format.plural(data.issues_detected, 'issue')}`];

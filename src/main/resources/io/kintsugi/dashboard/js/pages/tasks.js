@@ -4,6 +4,7 @@ import { ActionButton, Card, Detail, Dialog, DialogButton, Empty, Field, FormDia
 import * as format from '../format.js';
 
 const PAGE_SIZE = 20;
+const CAUSES = { absent: 'Outage', surplus: 'Surplus copy', replace: 'Replaced origin', removed: 'Removed origin' };
 const SCAN_MODES = [
   ['Quick', 'Quick: names and sizes'],
   ['Normal', 'Normal: also headers and footers'],
@@ -105,7 +106,7 @@ const SCAN_COLUMNS = [
 const HEAL_COLUMNS = [
   ['Object', (heal) => html`<${ObjectLink} item=${heal} /><${Detail}>${heal.reason}<//>`],
   ['Status', (heal) => html`<${Status} value=${heal.status} />`],
-  ['Cause', (heal) => (heal.cause ? format.words(heal.cause) : 'Requested')],
+  ['Cause', (heal) => CAUSES[heal.cause] ?? format.words(heal.cause ?? 'request')],
   ['Priority', (heal) => heal.priority],
   ['Started', (heal) => html`<${Time} value=${heal.started_at ?? heal.created_at} />`],
   ['', ({ heal_request_id: id, status }) => can('admin') && id && ['Queued', 'Running'].includes(status) &&
@@ -113,10 +114,12 @@ const HEAL_COLUMNS = [
 ];
 
 /** Merges requested and automatic heals: running ones first, then the newest. */
-function mergeHeals({ heals, automatic }) {
+function mergeHeals({ heals, active, automatic }) {
   const rank = (heal) => ({ Running: 0, Unrecoverable: 1, Queued: 2 })[heal.status] ?? 3;
   const time = (heal) => Date.parse(heal.started_at ?? heal.created_at) || 0;
-  return [...heals, ...automatic].sort((a, b) => rank(a) - rank(b) || time(b) - time(a)).slice(0, PAGE_SIZE);
+  const running = new Set(active.map((heal) => heal.task_id));
+  const tasks = [...active, ...automatic.filter((heal) => !running.has(heal.task_id))];
+  return [...heals, ...tasks.filter((heal) => heal.cause !== 'request')].sort((a, b) => rank(a) - rank(b) || time(b) - time(a)).slice(0, PAGE_SIZE);
 }
 
 function Subsystem({ label, subsystem }) {

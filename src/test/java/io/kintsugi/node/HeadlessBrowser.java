@@ -1,0 +1,122 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.logging.Level;
+import java.util.stream.Stream;
+import org.awaitility.core.ConditionFactory;
+import org.openqa.selenium.By;
+import org.openqa.selenium.WebDriverException;
+import org.openqa.selenium.chrome.ChromeDriver;
+import org.openqa.selenium.chrome.ChromeDriverService;
+import org.openqa.selenium.chrome.ChromeOptions;
+import org.openqa.selenium.logging.LogEntry;
+import org.openqa.selenium.logging.LogType;
+
+/// Drives the Chromium on the PATH. Every action waits until its element exists.
+final class HeadlessBrowser implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private final ChromeDriver driver;
+
+  HeadlessBrowser(Path downloads) {
+    var options =
+        new ChromeOptions()
+            .setBinary(findProgram("chromium"))
+            .addArguments(
+                "--headless",
+                "--window-size=1280,900",
+                "--disable-gpu",
+                "--disable-quic",
+                "--disable-dev-shm-usage",
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--disable-sync",
+                "--no-first-run")
+            .setExperimentalOption(
+                "prefs", Map.of("download.default_directory", downloads.toString()));
+    if ("root".equals(System.getProperty("user.name"))) {
+      options.addArguments("--no-sandbox");
+    }
+    var service =
+        new ChromeDriverService.Builder()
+            .usingDriverExecutable(findProgram("chromedriver"))
+            .build();
+    driver = new ChromeDriver(service, options);
+    driver.manage().timeouts().scriptTimeout(TIMEOUT);
+  }
+
+  private static File findProgram(String name) {
+    return Stream.of(
+            Objects.requireNonNullElse(System.getenv("PATH"), "").split(File.pathSeparator))
+        .map(directory -> Path.of(directory, name))
+        .filter(Files::isExecutable)
+        .findFirst()
+        .orElseThrow(() -> new AssertionError(name + " is not on the PATH; see bin/verify"))
+        .toFile();
+  }
+
+  ChromeDriver driver() {
+    return driver;
+  }
+
+  private static ConditionFactory eventually() {
+    return await()
+        .atMost(TIMEOUT)
+        .pollDelay(Duration.ZERO)
+        .pollInSameThread()
+        .ignoreExceptionsInstanceOf(WebDriverException.class);
+  }
+
+  void awaitText(String selector, String text) {
+    eventually()
+        .untilAsserted(() ->
+            assertThat(driver.findElement(By.cssSelector(selector)).getText()).contains(text));
+  }
+
+  void awaitAbsent(String selector) {
+    eventually().until(() -> driver.findElements(By.cssSelector(selector)).isEmpty());
+  }
+
+  /// Clicks the link or button with this text, in the open dialog if there is one.
+  void click(String text) {
+    var control = "*[self::a or self::button][normalize-space()='" + text + "']";
+    eventually()
+        .untilAsserted(() -> {
+          boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
+          driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
+        });
+  }
+
+  void type(String selector, CharSequence... keys) {
+    eventually()
+        .untilAsserted(() -> {
+          var field = driver.findElement(By.cssSelector(selector));
+          if (field.isDisplayed()) {
+            field.clear();
+          }
+          field.sendKeys(keys);
+        });
+  }
+
+  /// Returns the errors that the page has logged since the previous call.
+  List<String> takeConsoleErrors() {
+    return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
+        .filter(entry -> entry.getLevel().equals(Level.SEVERE))
+        .map(LogEntry::getMessage)
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    driver.quit();
+  }
+}
