@@ -183,7 +183,7 @@ class DashboardIT {
     browser.takeConsoleErrors();
     Map.of(
             "", "Redundancy by bucket",
-            "origins", "disk-4",
+            "origins", "4 of 4 up",
             "tasks", "Recent heals",
             "alerts?tab=rules", "OriginDown",
             "alerts?tab=silences", "No silences",

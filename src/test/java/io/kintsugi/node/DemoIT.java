@@ -1,9 +1,12 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -70,6 +73,40 @@ class DemoIT {
             "8 of 12 disks are online",
             "0 further losses (nodes: 0)",
             "Every object was readable while n1 was dead");
+  }
+
+  @Test
+  @Tag("long")
+  void uiKeepsNodeRunningUntilStopped() throws Exception {
+    var output = workDir.resolve("output");
+    var data = workDir.resolve("data");
+    var builder =
+        new ProcessBuilder(
+                "bin/kintsugi",
+                "demo",
+                createSourceTree().toString(),
+                "--ui",
+                "--pause=1",
+                "--data=" + data)
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile());
+    builder.environment().put("KINTSUGI_NO_BUILD", "1");
+    builder.environment().put("JAVA25_HOME", System.getProperty("java.home"));
+    var process = builder.start();
+    try {
+      await()
+          .atMost(Duration.ofMinutes(5))
+          .until(() -> !process.isAlive() || Files.readString(output).contains("Ctrl-C"));
+      var text = Files.readString(output);
+      var url = Pattern.compile("stays available at (\\S+)\\. ").matcher(text);
+      assertThat(url.find()).as(text).isTrue();
+      assertThat(text).contains("an alert will name it", "All objects were restored");
+      assertThat(new NodeRestClient(url.group(1)).text("/")).contains("/ui/js/main.js");
+    } finally {
+      process.destroy();
+      process.waitFor();
+    }
+    assertThat(data.resolve("postgres/data/postmaster.pid")).doesNotExist();
   }
 
   @Test

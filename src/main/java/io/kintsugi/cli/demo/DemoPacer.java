@@ -14,12 +14,12 @@ record DemoPacer(PrintStream out, Duration pause) {
 
   private static final double BYTES_PER_MEGABYTE = 1e6;
 
-  /// Limits scans so that one takes about two pauses, and heals to one at a time.
+  /// Limits scans so that one takes a few pauses, and heals to one at a time.
   void throttle(AdminApiClient api, long bytes) {
     if (pause.isZero()) {
       return;
     }
-    long rate = (long) Math.ceil(bytes / BYTES_PER_MEGABYTE / (2 * pause.toSeconds()));
+    long rate = (long) Math.ceil(bytes / BYTES_PER_MEGABYTE / pause.toSeconds());
     var scan = AdminApiClient.object().put("bandwidth_limit_mbps", Math.max(1, rate));
     api.put("/admin/policy/scan", scan, null);
     api.put("/admin/policy/heal", AdminApiClient.object().put("max_concurrent_heals", 1), null);

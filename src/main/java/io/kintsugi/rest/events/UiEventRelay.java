@@ -8,6 +8,7 @@ import static io.kintsugi.rest.events.UiEventType.TASK;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealEnded;
+import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.OutageContract.OutageReport;
 import io.kintsugi.contract.PolicyContract;
@@ -20,6 +21,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.web.AlertJson;
 import io.vertx.core.json.JsonArray;
@@ -39,6 +41,12 @@ final class UiEventRelay {
 
   void start() {
     relay(AlertContract.ALERT_CHANGED, ALERT, "alert_changed", AlertJson::of);
+    bus.subscribe(MetricsContract.SNAPSHOT_TAKEN, new SnapshotRelay(publisher)::onSnapshot);
+    relay(
+        PeerEvent.PEER_CHANGED,
+        SYSTEM,
+        "node_changed",
+        peer -> JsonObject.of("node", peer.node(), "reachable", peer.reachable()));
     relayTaskEvents();
     relayStorageEvents();
     relay(PolicyContract.POLICIES_CHANGED, SYSTEM, "policies_changed", _ -> new JsonObject());

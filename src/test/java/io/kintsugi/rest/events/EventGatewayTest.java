@@ -11,6 +11,10 @@ import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealEnded;
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.NodeSnapshot;
+import io.kintsugi.contract.NodeSnapshot.GroupState;
+import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -296,6 +300,22 @@ class EventGatewayTest {
     slow.socket.resume();
     slow.awaitClose();
     assertThat(slow.messages.size()).isLessThan(events);
+  }
+
+  @Test
+  void relaysMetricsAndReportsHardwareOnlyWhenItChanges() throws Exception {
+    var client = connect(options(WEBSOCKET, TOKEN));
+    var present = new MetricGroup(GroupState.PRESENT, Map.of("drives", 2.0), null);
+    var all = Map.of("scst", present, "tape", present, "vtl", present);
+    var none = Map.of("scst", MetricGroup.ABSENT, "tape", MetricGroup.ABSENT);
+    for (var groups : List.of(none, all, all, none)) {
+      bus.publish(MetricsContract.SNAPSHOT_TAKEN, new NodeSnapshot("n2", Instant.EPOCH, groups));
+    }
+    for (var type : "metrics metrics scst tape vtl metrics metrics scst tape".split(" ", -1)) {
+      var event = client.next();
+      assertThat(event.getString("type")).isEqualTo(type);
+      assertThat(event.getJsonObject("data").getString("node")).isEqualTo("n2");
+    }
   }
 
   @Test

@@ -11,6 +11,9 @@ export const OPEN_ALERTS = `${API}/alerts?state=firing`;
 
 const canWrite = () => can('monitoring:write');
 
+/** Sets the commands that an alert quotes in backticks as code. */
+const withCode = (text) => text.split('`').map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
+
 function SilenceDialog({ matchers }) {
   const create = (values) => request('POST', `${API}/silences`, { ...values, matchers: format.pairs(values.matchers) });
   return html`
@@ -39,7 +42,7 @@ function AlertItem({ alert, brief }) {
       <div>
         <strong>${alert.title}</strong>
         ${!brief && alert.message && html`<span>${alert.message}</span>`}
-        ${open && alert.action && html`<${Detail}>${alert.action}<//>`}
+        ${open && alert.action && html`<${Detail}>${withCode(alert.action)}<//>`}
         <div class="actions detail mt-1">
           <${Status} value=${alert.severity} />
           ${alert.acknowledged && html`<${Status}>Acknowledged by ${alert.acknowledged_by}<//>`}

@@ -30,6 +30,8 @@ const PANELS = [
   { title: 'Stored data', formatValue: format.bytes, sources: [['stored_bytes', 'Objects']] },
   { title: 'Origin latency (p99)', formatValue: (seconds) => format.millis(seconds * 1000), sources: [['origin_latency_p99_seconds']] },
   { title: 'Origin free space', formatValue: format.bytes, sources: [['origin_free_bytes']] },
+  { title: 'Processor', formatValue: (ratio) => `${format.count(100 * ratio)}%`, sources: [['host_cpu_usage_ratio', 'Host']] },
+  { title: 'Memory', formatValue: format.bytes, sources: [['host_memory_used_bytes', 'Host']] },
 ];
 
 function Panel({ title, rate = false, formatValue, sources, period, actions }) {

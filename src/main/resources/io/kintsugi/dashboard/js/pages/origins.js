@@ -25,10 +25,12 @@ function addOrigin(values) {
 
 function AddOriginDialog() {
   const [kind, setKind] = useState('local');
+  const cluster = useResource('/api/v1/nodes', [], 0).data;
   return html`
     <${FormDialog} title="Add an origin" submitLabel="Test and add" done="Origin added" onSubmit=${addOrigin}>
       <${Field} name="id" label="Name" required half placeholder="disk9" />
       <${Field} name="kind" label="Kind" options=${KINDS} half onChange=${(event) => setKind(event.target.value)} />
+      ${cluster?.clustered && html`<${Field} name="node" label="Node" options=${cluster.nodes.map((node) => node.name)} value=${cluster.self} />`}
       ${SETTINGS[kind].map(([name, label, example, required]) => html`
         <${Field} key=${kind + name} name=${name} label=${label} placeholder=${example} required=${required}
           half=${SETTINGS[kind].length > 1} type=${CREDENTIALS.includes(name) ? 'password' : 'text'} />`)}
@@ -119,12 +121,36 @@ function OriginDialog({ id }) {
     <//>`;
 }
 
+function NodeDrainButton({ node: { name, origins, origins_draining: draining } }) {
+  const drain = (action) => () => request('POST', url`/api/v1/nodes/${name}/drain`, { action });
+  if (!origins.length) return null;
+  if (draining) return html`<${ActionButton} action=${drain('cancel')} done="Drain cancelled">Cancel drain<//>`;
+  return html`
+    <${ConfirmButton} label="Drain" title="Drain the node ${name}?" action=${drain('start')} done="Draining ${name}">
+      All data on its ${format.plural(origins.length, 'origin')} moves to other nodes while it stays readable.
+    <//>`;
+}
+
+function Nodes({ self, clustered, nodes }) {
+  const columns = [
+    ['Node', (node) => html`<strong>${node.name}</strong>${clustered && node.name === self && ' (serves this page)'}<${Detail}>${node.address}<//>`],
+    ['State', (node) => html`<${Status} value=${node.state} />`],
+    ['Origins', (node) => html`
+      ${node.origins_up} of ${node.origins.length} up<${Detail}>${node.origins_draining > 0 && `${node.origins_draining} draining`}<//>`],
+    ['Version', (node) => node.version],
+    ['Started', (node) => html`<${Time} value=${node.started_at} />`],
+    ['', (node) => can('admin') && clustered && html`<${NodeDrainButton} node=${node} />`, 'row-actions'],
+  ];
+  return html`<${Table} rows=${nodes} columns=${columns} rowKey=${(node) => node.name} empty=${html`<${Empty} title="No nodes" />`} />`;
+}
+
 export function OriginsPage() {
   const origins = useResource('/api/v1/origins', ['storage'], 5_000);
+  const nodes = useResource('/api/v1/nodes', ['system', 'storage']);
   const outages = useResource('/api/v1/outages', ['storage']).data;
   const columns = [
     ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`],
-    ...(origins.data?.origins.some((origin) => origin.node) ? [['Node', (origin) => origin.node]] : []),
+    ...(nodes.data?.clustered ? [['Node', (origin) => origin.node]] : []),
     ['Kind', (origin) => (origin.kind === 'local' ? 'Local' : origin.kind.toUpperCase())],
     ['Health', (origin) => html`<${Health} origin=${origin} outage=${outages?.origins.find((entry) => entry.id === origin.id)} />`],
     ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter'],
@@ -137,6 +163,9 @@ export function OriginsPage() {
       ${can('admin') && html`<${DialogButton} style="btn-primary" dialog=${html`<${AddOriginDialog} />`}><${Icon} name="plus-lg" /> Add origin<//>`}
     <//>
     ${outages?.blocked_by && html`<div class="alert alert-warning">${outages.message}</div>`}
+    <${Card} title="Nodes" id="nodes">
+      <${Loaded} resource=${nodes}>${(data) => html`<${Nodes} ...${data} />`}<//>
+    <//>
     <${Card} title="Origins" id="origins">
       <${Loaded} resource=${origins}>
         ${(data) => html`

@@ -57,7 +57,7 @@ export function Tolerance({ bucket }) {
   const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
   return html`
     <${Status} tone=${tone}>${unreadable ? `${format.count(unreadable)} unreadable` : format.plural(survives, 'loss', 'losses')}<//>
-    <${Detail}>${reduced > 0 && `${format.count(reduced)} below ${layout.m}`}<//>`;
+    <${Detail}>${reduced > 0 && `${format.count(reduced)} degraded`}<//>`;
 }
 
 export const layoutName = ({ k, m }) => `${k}+${m}`;
@@ -88,6 +88,8 @@ function describe({ type, data }) {
       return [toneOf(data.status), `Scan ${data.status.toLowerCase()}`, `${data.scan_id} found ${format.plural(data.issues_detected, 'issue')}`];
     case 'origin_changed':
       return [toneOf(data.health), `Origin ${data.origin} is ${data.health}`, data.reason];
+    case 'node_changed':
+      return [data.reachable ? 'success' : 'danger', `Node ${data.node} is ${data.reachable ? 'reachable' : 'unreachable'}`];
     case 'events_omitted':
       return ['secondary', `${format.plural(data.count, 'more event')}`, format.words(data.omitted)];
     default:

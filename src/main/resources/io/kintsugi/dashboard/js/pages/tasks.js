@@ -44,7 +44,7 @@ export function HealProgress() {
   const done = queue.completed - start.current.completed;
   // Time spent waiting before the first heal would distort the rate.
   if (done <= 0) start.current.millis = Date.now();
-  const remaining = done > 0 && `about ${format.duration((open * (Date.now() - start.current.millis)) / done / 1000)} left`;
+  const remaining = done > 0 && `about ${format.duration(Math.ceil((open * (Date.now() - start.current.millis)) / done / 1000))} left`;
   return html`
     <${Stat} label="Heal queue" value=${format.plural(open, 'segment')}>
       <${Progress} fraction=${done / (done + open)} label="Heal progress" />
