@@ -297,7 +297,7 @@ public final class CatalogVerticle extends VerticleBase {
     var pool = openPool(connectionConfig, LEASE_POOL_SIZE, Map.of(), lease);
     // Ignores rollbacks, because the journal needs its lease to recover from one.
     var db = new Database(pool, dispatcher.env(), new CatalogRollbackDetector());
-    var leases = new LeaseRepository(db, lease.toMillis());
+    var leases = new LeaseRepository(db, dispatcher.env().bus(), lease.toMillis());
     dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, leases::acquire);
     dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, leases::release);
     var nodes = new NodeRepository(db);

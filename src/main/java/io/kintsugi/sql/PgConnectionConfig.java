@@ -10,13 +10,42 @@ import java.net.URLEncoder;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Properties;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Address and credentials of a PostgreSQL database. Of its string forms, only [#revealUri]
 /// contains the password.
+///
+/// @param otherHosts further servers, any of which may be the primary
 public record PgConnectionConfig(
-    String host, int port, String database, String user, String password, Tls tls) {
+    String host,
+    int port,
+    String database,
+    String user,
+    String password,
+    Tls tls,
+    List<HostAndPort> otherHosts) {
+  /// One server of a URI.
+  public record HostAndPort(String host, int port) {
+    public HostAndPort {
+      if (host.isBlank()) {
+        throw invalidUri("host, user and database must not be empty");
+      }
+      if (port < 1 || port > 65_535) {
+        throw invalidUri("the port must be between 1 and 65535");
+      }
+    }
+
+    @Override
+    public String toString() {
+      return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
+    }
+  }
+
   /// TLS mode, named after libpq's `sslmode`.
   public enum Tls {
     /// Unencrypted.
@@ -38,17 +67,16 @@ public record PgConnectionConfig(
           + " percent-encoded, and ?sslmode=disable, require or verify-full.";
 
   public PgConnectionConfig {
-    if (host.isBlank() || database.isBlank() || user.isBlank()) {
+    var _ = new HostAndPort(host, port);
+    if (database.isBlank() || user.isBlank()) {
       throw invalidUri("host, user and database must not be empty");
     }
-    if (port < 1 || port > 65_535) {
-      throw invalidUri("the port must be between 1 and 65535");
-    }
+    otherHosts = List.copyOf(otherHosts);
   }
 
   /// Creates a configuration without TLS, for loopback connections.
   public PgConnectionConfig(String host, int port, String database, String user, String password) {
-    this(host, port, database, user, password, Tls.DISABLE);
+    this(host, port, database, user, password, Tls.DISABLE, List.of());
   }
 
   /// Parses a `postgres://` or `postgresql://` URI. Fails with INVALID_ADDRESS; the message never
@@ -75,23 +103,44 @@ public record PgConnectionConfig(
     var colon = userInfo.indexOf(':');
     var user = urlDecode(colon < 0 ? userInfo : userInfo.substring(0, colon));
     var password = colon < 0 ? "" : urlDecode(userInfo.substring(colon + 1));
-    var hostAndPort = parseHostAndPort(authority.substring(at + 1));
+    var hosts =
+        Arrays.stream(authority.substring(at + 1).split(",", -1))
+            .map(PgConnectionConfig::parseHostAndPort)
+            .toList();
     return new PgConnectionConfig(
-        hostAndPort.host,
-        hostAndPort.port,
+        hosts.getFirst().host(),
+        hosts.getFirst().port(),
         database.isEmpty() ? user : database,
         user,
         password,
-        parseTls(query));
+        parseTls(query),
+        hosts.subList(1, hosts.size()));
   }
 
   public PgConnectionConfig withDatabase(String name) {
-    return new PgConnectionConfig(host, port, name, user, password, tls);
+    return new PgConnectionConfig(host, port, name, user, password, tls, otherHosts);
+  }
+
+  private Stream<HostAndPort> hosts() {
+    return Stream.concat(Stream.of(new HostAndPort(host, port)), otherHosts.stream());
+  }
+
+  private String hostList() {
+    return hosts().map(HostAndPort::toString).collect(Collectors.joining(","));
+  }
+
+  /// Returns one configuration per host.
+  List<PgConnectionConfig> servers() {
+    return hosts()
+        .map(server ->
+            new PgConnectionConfig(
+                server.host(), server.port(), database, user, password, tls, List.of()))
+        .toList();
   }
 
   /// Returns the JDBC URL, without credentials.
   public String jdbcUrl() {
-    var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
+
     var name = urlEncode(database);
     var tlsParameters =
         switch (tls) {
@@ -100,8 +149,13 @@ public record PgConnectionConfig(
           case VERIFY_FULL ->
               "sslmode=verify-full&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory";
         };
-    return "jdbc:postgresql://%s:%d/%s?%s&connectTimeout=%d&loginTimeout=30&tcpKeepAlive=true&gssEncMode=disable&ApplicationName=kintsugi"
-        .formatted(bracketed, port, name, tlsParameters, CONNECT_TIMEOUT_SECONDS);
+    return "jdbc:postgresql://%s/%s?%s%s&connectTimeout=%d&loginTimeout=30&tcpKeepAlive=true&gssEncMode=disable&ApplicationName=kintsugi"
+        .formatted(
+            hostList(),
+            name,
+            tlsParameters,
+            otherHosts.isEmpty() ? "" : "&targetServerType=primary",
+            CONNECT_TIMEOUT_SECONDS);
   }
 
   /// Opens a JDBC connection with a read timeout, for short statements.
@@ -113,7 +167,8 @@ public record PgConnectionConfig(
     return DriverManager.getConnection(jdbcUrl(), properties);
   }
 
-  /// Returns options for the Vert.x client, with pipelining, statement caching and connect retries.
+  /// Returns options for the Vert.x client to reach the first host, with pipelining, statement
+  /// caching and connect retries.
   public PgConnectOptions connectOptions() {
     var options =
         new PgConnectOptions()
@@ -142,11 +197,10 @@ public record PgConnectionConfig(
 
   /// Returns the URI including the password, in the form that [#parse] accepts.
   public String revealUri() {
-    var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
+
     var sslmode = tls.name().toLowerCase(Locale.ROOT).replace('_', '-');
-    return "postgres://%s:%s@%s:%d/%s?sslmode=%s"
-        .formatted(
-            urlEncode(user), urlEncode(password), bracketed, port, urlEncode(database), sslmode);
+    return "postgres://%s:%s@%s/%s?sslmode=%s"
+        .formatted(urlEncode(user), urlEncode(password), hostList(), urlEncode(database), sslmode);
   }
 
   private static String urlEncode(String text) {
@@ -155,10 +209,8 @@ public record PgConnectionConfig(
 
   @Override
   public String toString() {
-    return "postgres://" + user + "@" + host + ":" + port + "/" + database;
+    return "postgres://" + user + "@" + hostList() + "/" + database;
   }
-
-  private record HostAndPort(String host, int port) {}
 
   private static String stripScheme(String uri) {
     for (var scheme : new String[] {"postgres://", "postgresql://"}) {
@@ -170,9 +222,7 @@ public record PgConnectionConfig(
   }
 
   private static HostAndPort parseHostAndPort(String text) {
-    if (text.indexOf(',') >= 0) {
-      throw invalidUri("several hosts are not supported");
-    }
+
     var bracket = text.lastIndexOf(']');
     var colon = text.indexOf(':', Math.max(bracket, 0));
     var host = urlDecode(colon < 0 ? text : text.substring(0, colon));

@@ -6,6 +6,7 @@ import io.vertx.core.Vertx;
 import io.vertx.pgclient.PgBuilder;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.PoolOptions;
+import io.vertx.sqlclient.SqlConnectOptions;
 import io.vertx.sqlclient.SqlConnection;
 import io.vertx.sqlclient.codec.SocketConnectionBase;
 import io.vertx.sqlclient.internal.SqlConnectionInternal;
@@ -42,8 +43,7 @@ public final class PgPoolFactory {
       Map<String, String> settings,
       Duration readTimeout,
       Handler<SqlConnection> connectHandler) {
-    var connectOptions = address.connectOptions();
-    settings.forEach(connectOptions::addProperty);
+
     var options =
         new PoolOptions()
             .setMaxSize(maxSize)
@@ -53,15 +53,28 @@ public final class PgPoolFactory {
             // Evict idle connections before the read timeout fires.
             .setIdleTimeout((int) readTimeout.toMillis() * 3 / 4)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
-    return PgBuilder.pool()
-        .with(options)
-        .connectingTo(connectOptions)
+    var builder = PgBuilder.pool().with(options);
+    if (address.otherHosts().isEmpty()) {
+      builder.connectingTo(connectOptions(address, settings));
+    } else {
+      var locator = new PrimaryLocator(vertx, address);
+      builder.connectingTo(
+          () -> locator.locate().map(primary -> connectOptions(primary, settings)));
+    }
+    return builder
         .withConnectHandler(connection -> {
           setReadTimeout(connection, readTimeout);
           connectHandler.handle(connection);
         })
         .using(vertx)
         .build();
+  }
+
+  private static SqlConnectOptions connectOptions(
+      PgConnectionConfig server, Map<String, String> settings) {
+    var options = server.connectOptions();
+    settings.forEach(options::addProperty);
+    return options;
   }
 
   /// Adds the timeout to the Netty pipeline, because the client ignores its builder's socket

@@ -71,6 +71,16 @@ final class ClusterClients implements AutoCloseable {
     clients.forEach(client -> client.thread.start());
   }
 
+  /// Creates the bucket, starts the clients and waits for their first successful requests.
+  static ClusterClients start(String bucket, List<RunningNode> gateways) {
+    try (var store = new NodeS3Client(gateways.getFirst().s3Url())) {
+      store.createBucket(bucket);
+    }
+    var clients = new ClusterClients(bucket, gateways);
+    clients.awaitProgress();
+    return clients;
+  }
+
   private final class Client {
     final int id;
     final Random random;

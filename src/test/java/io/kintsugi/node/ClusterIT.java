@@ -1,11 +1,21 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.config.ClusterCertificates;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.net.NetClientOptions;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -23,7 +33,7 @@ class ClusterIT {
   static void start() {
     cluster = new RunningCluster(root);
     cluster.start(4, NAMES.toArray(String[]::new));
-    awaitAllOriginsUp();
+    cluster.awaitOriginsUp(12);
   }
 
   @AfterAll
@@ -31,51 +41,88 @@ class ClusterIT {
     cluster.close();
   }
 
-  private static List<RunningNode> nodesExcept(String excluded) {
-    return NAMES.stream().filter(name -> !name.equals(excluded)).map(cluster::node).toList();
-  }
-
-  private static void awaitAllOriginsUp() {
-    for (var node : nodesExcept("")) {
-      await("all origins up")
-          .atMost(TIMEOUT)
-          .untilAsserted(() ->
-              assertThat(node.rest().get("/api/v1/nodes").path("nodes"))
-                  .filteredOn(row -> row.path("origins_up").asInt() == 4)
-                  .hasSize(3));
+  @Test
+  void policyChangeReachesEveryNode() throws Exception {
+    for (int limit : List.of(71, 72)) {
+      var change = "{\"bandwidth_limit_mbps\":" + limit + "}";
+      cluster.node(NAMES.get(limit % 2)).rest().put("/admin/policy/scan", change);
+      for (var node : cluster.nodesExcept()) {
+        await("policy")
+            .atMost(TIMEOUT)
+            .until(() ->
+                node.rest().get("/admin/policy/scan").findPath("bandwidth_limit_mbps").asInt()
+                    == limit);
+      }
     }
   }
 
-  private static ClusterClients startClients(String bucket, List<RunningNode> gateways) {
-    try (var store = new NodeS3Client(gateways.getFirst().s3Url())) {
-      store.createBucket(bucket);
+  @Test
+  void busAcceptsOnlyTheClustersCertificates() throws Exception {
+    ClusterCertificates.issue(root.resolve("foreign"), List.of("n1"));
+    var own = ClusterCertificates.load(root.resolve("certs/n1"));
+    var foreign = ClusterCertificates.load(root.resolve("foreign/n1"));
+    var vertx = Vertx.vertx();
+    try {
+      assertThat(answersPing(vertx, tls().setKeyCertOptions(own.node().toKeyCertOptions())))
+          .isTrue();
+      assertThat(answersPing(vertx, tls().setKeyCertOptions(foreign.node().toKeyCertOptions())))
+          .isFalse();
+      assertThat(answersPing(vertx, tls())).isFalse();
+      assertThat(answersPing(vertx, new NetClientOptions())).isFalse();
+    } finally {
+      vertx.close().await();
     }
-    var clients = new ClusterClients(bucket, gateways);
-    clients.awaitProgress();
-    return clients;
   }
 
-  private static void awaitTakeoverFrom(String victim) throws Exception {
-    long startNanos = System.nanoTime();
-    for (var lease : List.of("journal", "scan", "gc", "heal-planner", "tree-writer")) {
-      await("takeover of " + lease)
-          .atMost(TIMEOUT)
-          .until(() -> !List.of("", victim).contains(cluster.leaseHolder(lease)));
+  private static NetClientOptions tls() {
+    return new NetClientOptions()
+        .setSsl(true)
+        .setTrustAll(true)
+        .setHostnameVerificationAlgorithm("");
+  }
+
+  /// Sends the ping of the Vert.x wire protocol, which is answered with the single byte 1.
+  private static boolean answersPing(Vertx vertx, NetClientOptions options) throws Exception {
+    var ping =
+        Buffer.buffer(new byte[] {2, 1, 0}).appendInt(0).appendInt(0).appendInt(0).appendInt(4);
+    var answered = Promise.<Boolean>promise();
+    var client = vertx.createNetClient(options);
+    client
+        .connect(cluster.membershipPort("n1") + 1, "127.0.0.1")
+        .onFailure(_ -> answered.tryComplete(false))
+        .onSuccess(socket ->
+            socket
+                .handler(response ->
+                    answered.tryComplete(response.equals(Buffer.buffer(new byte[] {1}))))
+                .exceptionHandler(_ -> answered.tryComplete(false))
+                .closeHandler(_ -> answered.tryComplete(false))
+                .write(Buffer.buffer().appendInt(ping.length()).appendBuffer(ping)));
+    try {
+      return answered.future().await(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    } finally {
+      client.close().await();
     }
-    System.err.println("Takeover took " + (System.nanoTime() - startNanos) / 1_000_000 + " ms");
+  }
+
+  @Test
+  void clusterPortsListenOnlyOnTheConfiguredAddress() {
+    for (int port : List.of(cluster.membershipPort("n1"), cluster.membershipPort("n1") + 1)) {
+      assertThatThrownBy(() -> new Socket(InetAddress.ofLiteral("127.0.0.2"), port).close())
+          .isInstanceOf(ConnectException.class);
+    }
   }
 
   @Test
   void killedNodeLosesNothingAndIsHealedAfterItsReturn() throws Exception {
     var victim = cluster.leaseHolder("journal");
-    var survivors = nodesExcept(victim);
-    try (var clients = startClients("killed", nodesExcept(""))) {
+    var survivors = cluster.nodesExcept(victim);
+    try (var clients = ClusterClients.start("killed", cluster.nodesExcept())) {
       cluster.node(victim).killJvm();
-      awaitTakeoverFrom(victim);
+      cluster.awaitTakeoverFrom(victim);
       clients.awaitProgress();
       clients.stopAndVerify("kill -9", survivors);
       cluster.node(victim).restart();
-      awaitAllOriginsUp();
+      cluster.awaitOriginsUp(12);
       clients.stopAndVerify("after restart", List.of(cluster.node(victim)));
     }
     assertThat(cluster.node(victim).rest().deepScanIssues()).isEmpty();
@@ -84,18 +131,18 @@ class ClusterIT {
   @Test
   void pausedNodeLosesItsLeasesAndRejoins() throws Exception {
     var victim = cluster.leaseHolder("journal");
-    var survivors = nodesExcept(victim);
-    try (var clients = startClients("paused", survivors)) {
+    var survivors = cluster.nodesExcept(victim);
+    try (var clients = ClusterClients.start("paused", survivors)) {
       cluster.node(victim).freeze();
       try {
-        awaitTakeoverFrom(victim);
+        cluster.awaitTakeoverFrom(victim);
         clients.awaitProgress();
       } finally {
         cluster.node(victim).thaw();
       }
-      awaitAllOriginsUp();
+      cluster.awaitOriginsUp(12);
       clients.awaitProgress();
-      clients.stopAndVerify("SIGSTOP", nodesExcept(""));
+      clients.stopAndVerify("SIGSTOP", cluster.nodesExcept());
     }
     assertThat(cluster.leaseHolder("journal")).isNotEqualTo(victim);
   }

@@ -1,5 +1,9 @@
 package io.kintsugi.node;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.SecretFile;
 import io.kintsugi.format.ClusterKey;
@@ -14,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +32,8 @@ import java.util.stream.Collectors;
 final class RunningCluster implements AutoCloseable {
   /// Tolerates a busy machine. A killed node is noticed at once regardless.
   static final String PEER_TIMEOUT = System.getProperty("kintsugi.peerTimeout", "6s");
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final Path root;
   private final PgConnectionConfig database;
@@ -70,14 +77,14 @@ final class RunningCluster implements AutoCloseable {
     return node;
   }
 
-  /// Starts a node without disks that runs only the required and the given verticles.
-  RunningNode addWithVerticles(String name, String... verticles) throws IOException {
+  /// Starts a node that runs only the required and the given verticles.
+  RunningNode addWithVerticles(String name, int disks, String... verticles) throws IOException {
     var wanted = new ArrayList<>(List.of("catalog", "origin", "policy", "member"));
     wanted.addAll(List.of(verticles));
     var config = new JsonObject(Files.readString(Path.of("verticles.json")));
     config.getJsonObject("verticles").fieldNames().retainAll(wanted);
     var file = Files.writeString(root.resolve(name + "-verticles.json"), config.encode());
-    return add(name, "--origins", "0", "--verticles", file.toString());
+    return add(name, "--origins", Integer.toString(disks), "--verticles", file.toString());
   }
 
   /// Prepares the node's key and certificates and returns its flags, except for `--data`.
@@ -140,6 +147,38 @@ final class RunningCluster implements AutoCloseable {
       throw new AssertionError("No node " + name);
     }
     return node;
+  }
+
+  List<RunningNode> nodesExcept(String... excluded) {
+    return nodes.keySet().stream()
+        .filter(name -> !List.of(excluded).contains(name))
+        .map(this::node)
+        .toList();
+  }
+
+  /// Waits until every node reaches all others and sees this many origins online.
+  void awaitOriginsUp(int count) {
+    for (var node : nodes.values()) {
+      await("all origins up")
+          .atMost(TIMEOUT)
+          .untilAsserted(() -> {
+            var view = node.rest().get("/api/v1/nodes");
+            assertThat(view.findValuesAsText("state")).containsOnly("up");
+            assertThat(view.findValues("origins_up").stream().mapToInt(JsonNode::asInt).sum())
+                .isEqualTo(count);
+          });
+    }
+  }
+
+  /// Waits until other nodes run all singletons, and prints how long that took.
+  void awaitTakeoverFrom(String name) {
+    long startNanos = System.nanoTime();
+    for (var lease : List.of("journal", "scan", "gc", "heal-planner", "tree-writer")) {
+      await("takeover of " + lease)
+          .atMost(TIMEOUT)
+          .until(() -> !List.of("", name).contains(leaseHolder(lease)));
+    }
+    System.err.println("Takeover took " + (System.nanoTime() - startNanos) / 1_000_000 + " ms");
   }
 
   /// Returns the name of the node that holds the lease, or an empty string.

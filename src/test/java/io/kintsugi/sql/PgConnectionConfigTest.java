@@ -11,6 +11,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests parsing and formatting of PostgreSQL URIs.
 class PgConnectionConfigTest {
   @Test
+  void severalHostsSelectThePrimary() {
+    var address = PgConnectionConfig.parse("postgres://ann:secret@a,[::1]:6432/store");
+    assertThat(address.jdbcUrl())
+        .startsWith("jdbc:postgresql://a:5432,[::1]:6432/store")
+        .contains("targetServerType=primary");
+    assertThat(address.servers()).extracting(PgConnectionConfig::host).containsExactly("a", "::1");
+    assertThat(PgConnectionConfig.parse(address.revealUri())).isEqualTo(address);
+  }
+
+  @Test
   void parsesFullUri() {
     assertThat(PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store"))
         .isEqualTo(new PgConnectionConfig("db.example", 6432, "store", "ann", "secret"));
@@ -75,7 +85,7 @@ class PgConnectionConfigTest {
         "postgres://ann:secret@db:port/store",
         "postgres://ann:secret@db:70000/store",
         "postgres://ann:secret@db:0/store",
-        "postgres://ann:secret@a,b/store",
+        "postgres://ann:secret@a,/store",
         "postgres://ann:secret@::1/store",
         "postgres://ann:secret@[::1/store",
         "postgres://ann:secret@%2Ftmp/store",

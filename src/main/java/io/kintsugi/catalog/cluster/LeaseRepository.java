@@ -7,7 +7,10 @@ import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
@@ -50,9 +53,11 @@ public final class LeaseRepository {
           + " AND lease_until > clock_timestamp() FOR KEY SHARE";
 
   private final Database db;
+  private final MessageBus bus;
   private final long leaseMillis;
 
-  public LeaseRepository(Database db, long leaseMillis) {
+  public LeaseRepository(Database db, MessageBus bus, long leaseMillis) {
+    this.bus = bus;
     this.db = db;
     this.leaseMillis = leaseMillis;
   }
@@ -63,6 +68,30 @@ public final class LeaseRepository {
     if (request.holder().isEmpty()) {
       throw CatalogErrors.invalid("holder must not be empty");
     }
+    return requireConnectedNode().compose(_ -> renewOrTake(request));
+  }
+
+  /// A node that reaches the database but fewer than half of the live nodes gets no lease. It would
+  /// otherwise keep services that most nodes cannot call. Exclusion does not depend on this check.
+  private Future<?> requireConnectedNode() {
+    if (!bus.isClustered()) {
+      return Future.succeededFuture();
+    }
+    return db.query("SELECT count(*) FROM node WHERE " + NodeRepository.IS_LIVE)
+        .map(rows -> {
+          long live = rows.iterator().next().getLong(0);
+          int connected = bus.reachablePeers().size() + 1;
+          if (2L * connected < live) {
+            throw KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "This node reaches only %d of %d live nodes".formatted(connected, live),
+                FailureReason.LEASE);
+          }
+          return rows;
+        });
+  }
+
+  private Future<LeaseStatus> renewOrTake(AcquireLease request) {
     return db.query(RENEW, request.name(), request.holder(), (double) leaseMillis)
         .compose(rows ->
             rows.size() == 0

@@ -16,7 +16,7 @@ import java.util.List;
 
 /// Maintains the register of nodes, which they enter at startup. Expiry uses PostgreSQL's clock.
 public final class NodeRepository {
-  private static final String IS_LIVE =
+  static final String IS_LIVE =
       "(running AND last_seen > clock_timestamp() - interval '%d seconds')"
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
 

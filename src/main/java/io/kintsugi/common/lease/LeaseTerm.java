@@ -21,6 +21,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The environment of a singleton service for one uninterrupted tenure of its lease.
 ///
@@ -29,6 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// therefore cannot act when it resumes. A request that was already sent can still arrive late;
 /// where that would be harmful, it must carry the [#epoch] for the catalog to check.
 public final class LeaseTerm implements RuntimeEnvironment {
+  private static final Logger LOG = LoggerFactory.getLogger(LeaseTerm.class);
+
   private final RuntimeEnvironment env;
   private final String name;
   private final long epoch;
@@ -66,8 +70,13 @@ public final class LeaseTerm implements RuntimeEnvironment {
         expiryTimer.cancel();
       }
       expiryNanos = newExpiryNanos;
-      expiryTimer = env.after(Duration.ofNanos(newExpiryNanos - env.nanos()), this::end);
+      expiryTimer = env.after(Duration.ofNanos(newExpiryNanos - env.nanos()), this::expire);
     }
+  }
+
+  private void expire() {
+    LOG.warn("Lease was not renewed in time, stopping its service name={} epoch={}", name, epoch);
+    end();
   }
 
   void end() {

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.cluster;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.common.lease;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,104 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.config.ClusterCertificates;
+import io.kintsugi.config.SecretFile;
+import io.kintsugi.sql.TestPostgres;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests that a misconfigured node is refused with a clear message and changes nothing (F3).
+@Tag("long")
+class ClusterJoinIT {
+  private static final String STATE =
+      """
+      SELECT (name, generation, location)::text FROM node
+      UNION ALL SELECT (name, holder, epoch)::text FROM lease
+      UNION ALL SELECT origin_id FROM origin ORDER BY 1
+      """;
+
+  @TempDir static Path root;
+  private static RunningCluster cluster;
+
+  @BeforeAll
+  static void start() {
+    cluster = new RunningCluster(root);
+    cluster.start(3, "n1");
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  private static void assertRefused(String directory, String message, String... flags)
+      throws Exception {
+    var before = cluster.query(STATE);
+    var all = new ArrayList<>(List.of("--data", cluster.data(directory).toString()));
+    all.addAll(List.of(flags));
+    var result = RunningNode.runExpectingFailure(root, all.toArray(String[]::new));
+    assertThat(result.exitCode()).isEqualTo(1);
+    assertThat(result.lines().getLast()).startsWith("kintsugi: Cannot start").contains(message);
+    assertThat(cluster.query(STATE)).isEqualTo(before);
+    assertThat(cluster.data(directory).resolve("origins")).doesNotExist();
+  }
+
+  @Test
+  void refusesDuplicateName() throws Exception {
+    assertRefused("twin", "with this name is running", cluster.flags("twin", "--node", "n1"));
+  }
+
+  @Test
+  void refusesWrongOrMissingKey() throws Exception {
+    var flags = cluster.flags("key");
+    var keyFile = cluster.data("key").resolve("cluster.key");
+    SecretFile.write(keyFile, "5a".repeat(32));
+    assertRefused("key", "cluster key differs from that of node n1", flags);
+    Files.delete(keyFile);
+    assertRefused("key", "has no cluster key", flags);
+  }
+
+  @Test
+  void refusesForeignCertificate() throws Exception {
+    ClusterCertificates.issue(root.resolve("foreign-certs"), List.of("foreign"));
+    var certs = root.resolve("foreign-certs/foreign").toString();
+    assertRefused(
+        "foreign", "another authority", cluster.flags("foreign", "--cluster-certs", certs));
+  }
+
+  @Test
+  void refusesAnotherDatabaseAndLeavesItEmpty() throws Exception {
+    var other = TestPostgres.freshDatabase();
+    var flags = cluster.flags("elsewhere", "--postgres", other.revealUri());
+    assertRefused("elsewhere", "node n1 uses another database", flags);
+    try (var connection = other.connect();
+        var tables = connection.getMetaData().getTables(null, "public", "%", null)) {
+      assertThat(tables.next()).isFalse();
+    }
+  }
+
+  @Test
+  void refusesIncompatibleVersion() throws Exception {
+    var version = cluster.query("SELECT version FROM node").getFirst();
+    cluster.query("UPDATE node SET version = '99.0.0' RETURNING name");
+    try {
+      assertRefused("old", "incompatible with version 99.0.0", cluster.flags("old"));
+    } finally {
+      cluster.query("UPDATE node SET version = '" + version + "' RETURNING name");
+    }
+  }
+
+  @Test
+  void refusesSingleNodeOnTheClustersDatabase() throws Exception {
+    var uri = Files.readString(cluster.data("n1").resolve("postgres.uri")).strip();
+    assertRefused("single", "must all be started with", "--node", "single", "--postgres", uri);
+  }
+}
