@@ -118,6 +118,18 @@ class ClusterIT {
     var survivors = cluster.nodesExcept(victim);
     try (var clients = ClusterClients.start("killed", cluster.nodesExcept())) {
       cluster.node(victim).killJvm();
+      for (var survivor : survivors) {
+        await("node unreachable")
+            .atMost(TIMEOUT)
+            .until(() ->
+                survivor.rest().get("/api/v1/nodes").findValuesAsText("state").stream()
+                        .filter("up"::equals)
+                        .count()
+                    == 2);
+        assertThat(survivor.rest().text("/readyz"))
+            .as("while the journal moves")
+            .contains("\"ready\"");
+      }
       cluster.awaitTakeoverFrom(victim);
       clients.awaitProgress();
       clients.stopAndVerify("kill -9", survivors);

@@ -52,6 +52,16 @@ class ClusterJoinIT {
   }
 
   @Test
+  void findsPeersThroughDns(@TempDir Path otherRoot) {
+    try (var other = new RunningCluster(otherRoot)) {
+      other.start(1, "a");
+      var address = "127.0.0.2:" + other.membershipPort("a");
+      other.add("b", "--origins", "1", "--cluster-address", address, "--peers", "dns:localhost");
+      other.awaitOriginsUp(2);
+    }
+  }
+
+  @Test
   void refusesDuplicateName() throws Exception {
     assertRefused("twin", "with this name is running", cluster.flags("twin", "--node", "n1"));
   }

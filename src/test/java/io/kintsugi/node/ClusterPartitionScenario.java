@@ -31,6 +31,8 @@ class ClusterPartitionScenario {
         // Established connections keep their route until the cache is flushed.
         ip("route flush cache");
         cluster.awaitTakeoverFrom(victim);
+        assertThat(cluster.node(victim).rest().expectError("GET", "/readyz", 503))
+            .contains("unavailable");
         clients.awaitProgress();
         ip("rule del " + rule);
         cluster.awaitOriginsUp(12);

@@ -16,8 +16,13 @@ import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -188,9 +193,8 @@ public final class HealthResource {
   private Future<RestResponse> ready() {
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var cluster = tryRequest(CatalogOriginContract.GET_CLUSTER, new GetCluster());
-    var journal =
-        checkSubsystem("journal", JournalContract.STATUS).map(ComponentHealth::asCritical);
-    return Future.all(node, cluster, journal)
+    var inService = env.bus().isClustered() ? isInService(cluster) : isJournalResponding();
+    return Future.all(node, cluster, inService)
         .map(_ -> {
           var member = node.result().value();
           if (member != null && member.stopping()) {
@@ -201,12 +205,33 @@ public final class HealthResource {
               member != null
                   && member.ready()
                   && cluster.result().value() != null
-                  && journal.result().condition() != ComponentHealth.Condition.UNHEALTHY;
+                  && inService.result();
           boolean starting = member == null || !member.ready();
           return new RestResponse.RawJson(
               ready ? RestResponse.OK : RestResponse.UNAVAILABLE,
               new JsonObject()
                   .put("status", ready ? "ready" : starting ? "starting" : "unavailable"));
+        });
+  }
+
+  private Future<Boolean> isJournalResponding() {
+    return checkSubsystem("journal", JournalContract.STATUS)
+        .map(journal -> journal.asCritical().condition() != ComponentHealth.Condition.UNHEALTHY);
+  }
+
+  /// Returns whether a cluster node's catalog has been examined and the node reaches at least half
+  /// of the live nodes. It ignores the journal, or all nodes would be unready while that moves.
+  private Future<Boolean> isInService(Future<OptionalResponse<Cluster>> cluster) {
+    var nodes = tryRequest(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows());
+    return Future.all(cluster, nodes)
+        .map(_ -> {
+          var catalog = cluster.result().value();
+          var registered = nodes.result().value();
+          return catalog != null
+              && !FenceCode.UNEXAMINED.label().equals(catalog.fenceCode())
+              && registered != null
+              && 2L * (env.bus().reachablePeers().size() + 1)
+                  >= registered.rows().stream().filter(NodeRow::live).count();
         });
   }
 
