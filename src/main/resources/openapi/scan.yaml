@@ -112,19 +112,37 @@ components:
           properties:
             type: {type: string, enum: [Full, Incremental, Smart, Targeted]}
             mode: {type: string, enum: [Quick, Normal, Deep]}
+            since:
+              type: string
+              description: "Incremental: an RFC 3339 time, or a duration before now such as 24h"
+            sample_rate:
+              type: number
+              description: "Smart: the share of the store to scan, above 0 and at most 1"
+            favor_unscanned:
+              type: boolean
+              description: "Smart: prefer data that has never been scanned; default true"
+            targets:
+              type: array
+              description: "Targeted: up to 100 objects, prefixes or buckets"
+              items:
+                type: object
+                properties:
+                  bucket: {type: string}
+                  object: {type: string}
+                  prefix: {type: string}
+                  version_id: {type: [string, "null"], description: "Default: all versions"}
+                required: [bucket]
+                additionalProperties: false
             scope:
               type: object
+              description: Full only
               properties:
                 buckets: {type: array, items: {type: string}}
                 include_system_objects: {type: boolean}
                 max_objects: {type: integer, minimum: 1}
               additionalProperties: false
           required: [type]
-          description: Only Full is implemented; Incremental, Smart and Targeted are rejected
-          if:
-            properties:
-              type: {const: Full}
-          then: {properties: {type: true, mode: true, scope: true}, additionalProperties: false}
+          additionalProperties: false
         priority: {type: string, enum: [Low, Normal, High, Critical, Emergency]}
       required: [strategy]
       additionalProperties: false

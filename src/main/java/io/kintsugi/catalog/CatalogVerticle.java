@@ -51,6 +51,8 @@ import io.kintsugi.catalog.recovery.SnapshotRepository;
 import io.kintsugi.catalog.scan.PackScanRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.catalog.scan.ScanRepository;
+import io.kintsugi.catalog.scan.SegmentRangeRepository;
+import io.kintsugi.catalog.scan.UnitHistoryRepository;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
@@ -66,6 +68,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
@@ -441,7 +444,13 @@ public final class CatalogVerticle extends VerticleBase {
   private static void registerHeals(CatalogDispatcher dispatcher, Database db, Database countDb) {
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     var reports = new DamageReportRepository(db);
-    fenceChecked.handle(CatalogHealContract.REPORT_DAMAGE, reports::report);
+    var history = new UnitHistoryRepository(db.withAsyncCommit());
+    fenceChecked.handle(
+        CatalogHealContract.REPORT_DAMAGE,
+        request ->
+            reports
+                .report(request)
+                .compose(reported -> history.recordFaults(request).map(reported)));
     fenceChecked.handle(CatalogHealContract.REMAP_PRIORITIES, reports::remapPriorities);
     fenceChecked.handle(
         CatalogHealContract.CREATE_HEAL_REQUEST, new HealRequestCreator(db)::create);
@@ -501,6 +510,14 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogScanContract.LIST_SHARDS, partitions::listShards);
     fenceChecked.handle(CatalogScanContract.RECORD_VERIFIED, partitions::recordVerified);
     fenceChecked.handle(CatalogPackContract.FIND_SHARDS, partitions::findShards);
+    var ranges = new SegmentRangeRepository(db);
+    fenceChecked.handle(CatalogScanSelectionContract.SPLIT_SEGMENTS, ranges::split);
+    fenceChecked.handle(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, ranges::list);
+    fenceChecked.handle(
+        CatalogScanSelectionContract.RECORD_SEGMENTS_VERIFIED, ranges::recordVerified);
+    fenceChecked.handle(
+        CatalogScanSelectionContract.GET_UNIT_HISTORY, new UnitHistoryRepository(db)::getHistory);
+
     var packs = new PackScanRepository(db);
     fenceChecked.handle(CatalogPackContract.LIST_PACKS, packs::list);
     fenceChecked.handle(CatalogPackContract.SUMMARIZE_PACKS, packs::summarize);

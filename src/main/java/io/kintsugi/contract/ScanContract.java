@@ -3,6 +3,7 @@ package io.kintsugi.contract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -24,8 +25,8 @@ public final class ScanContract {
   public static final Topic<ScanEnded> SCAN_ENDED =
       new Topic<>("scan.event.scan-ended.v1", ScanEnded.class);
 
-  /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad strategy or limit, and
-  /// with NOT_FOUND for an unknown bucket.
+  /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad parameter or an unknown
+  /// target, and with NOT_FOUND for an unknown bucket.
   public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
       new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class).singleton();
 
@@ -49,19 +50,30 @@ public final class ScanContract {
 
   /// Parameters of an on-demand scan.
   ///
-  /// @param strategy Full; Incremental, Smart and Targeted are not implemented and are rejected
   /// @param mode null for the policy's default
   /// @param buckets the buckets to scan, or empty for all
   /// @param maxObjects the maximum number of objects to scan, or null for no limit
+  /// @param selection the parameters of the strategies other than Full, which take no scope
   public record StartScan(
       ScanStrategy strategy,
       @Nullable ScanMode mode,
       List<String> buckets,
       boolean includeSystemObjects,
       @Nullable Long maxObjects,
-      Priority priority) {
+      Priority priority,
+      ScanSelection selection) {
     public StartScan {
       buckets = List.copyOf(buckets);
+    }
+
+    public StartScan(
+        ScanStrategy strategy,
+        @Nullable ScanMode mode,
+        List<String> buckets,
+        boolean includeSystemObjects,
+        @Nullable Long maxObjects,
+        Priority priority) {
+      this(strategy, mode, buckets, includeSystemObjects, maxObjects, priority, ScanSelection.NONE);
     }
   }
 

@@ -213,7 +213,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         ShardVerifier.parseName(request.name()),
         packLocation,
         request.depth(),
-        origin.readPermits(0, request.throttled()));
+        origin.readPermits(request.bytesPerSecond(), request.throttled()));
   }
 
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {

@@ -21,6 +21,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.scan.plan.SegmentRangePlanner;
+import io.kintsugi.scan.plan.SmartScanPlanner;
 import io.kintsugi.scan.task.ScanBandwidthAllocator;
 import io.kintsugi.scan.task.ScanCheckpoint;
 import io.kintsugi.scan.task.ScanSpec;
@@ -64,6 +66,7 @@ final class ScanCoordinator {
   private @Nullable Policies policies;
   private @Nullable String lastError;
   private boolean closed;
+  private boolean adoptionDue;
   private Instant lastCheck;
 
   ScanCoordinator(RuntimeEnvironment env) {
@@ -130,18 +133,22 @@ final class ScanCoordinator {
           schedule();
           return run;
         })
+        // A request that failed may still have been committed.
         .onFailure(_ -> adoptOpenScans());
   }
 
-  /// A create request that failed may still have been committed.
+  /// Loads the open scans that are not running here. After a failure, the next tick tries again.
   private void adoptOpenScans() {
+    adoptionDue = false;
     history
         .listOpen()
         .onSuccess(this::adopt)
-        .onFailure(cause ->
-            LOG.atInfo()
-                .addKeyValue("code", KintsugiException.from(cause).code())
-                .log("Failed to list open scans error={}", KintsugiException.from(cause).text()));
+        .onFailure(cause -> {
+          adoptionDue = true;
+          LOG.atInfo()
+              .addKeyValue("code", KintsugiException.from(cause).code())
+              .log("Failed to list open scans error={}", KintsugiException.from(cause).text());
+        });
   }
 
   private void adopt(List<ScanRow> openScans) {
@@ -232,14 +239,19 @@ final class ScanCoordinator {
     for (var run : List.copyOf(runs.values())) {
       run.save().onFailure(cause -> abandon(run, cause));
     }
+    if (adoptionDue) {
+      adoptOpenScans();
+    }
     startAutoScanIfDue();
     schedule();
   }
 
+  /// Drops the unsaved state of a scan. If it is still open, it resumes from its stored checkpoint.
   private void abandon(ScanRun run, Throwable cause) {
     if (runs.remove(run.scanId(), run)) {
       run.warn("Scan abandoned", KintsugiException.from(cause));
       run.abortTasks();
+      adoptionDue = true;
     }
   }
 
@@ -283,8 +295,7 @@ final class ScanCoordinator {
 
   private void planUnits(ScanRun run, ScanCheckpoint checkpoint, Policies currentPolicies) {
     run.setPlanning(true);
-    unitLister
-        .plan(run.spec(), checkpoint, currentPolicies.scan().priorityBuckets())
+    plan(run.spec(), checkpoint, currentPolicies)
         .onSuccess(scanning -> {
           run.setPlanning(false);
           // Discard the plan if the scan was paused or cancelled in the meantime.
@@ -297,6 +308,15 @@ final class ScanCoordinator {
           }
         })
         .onFailure(cause -> onFailure(run, cause));
+  }
+
+  private Future<ScanStateMachine.Scanning> plan(
+      ScanSpec spec, ScanCheckpoint checkpoint, Policies currentPolicies) {
+    return switch (spec.strategy()) {
+      case FULL -> unitLister.plan(spec, checkpoint, currentPolicies.scan().priorityBuckets());
+      case INCREMENTAL, TARGETED -> new SegmentRangePlanner(env).plan(spec, checkpoint);
+      case SMART -> new SmartScanPlanner(env).plan(spec, checkpoint);
+    };
   }
 
   private boolean tryStartTask(

@@ -12,6 +12,10 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentRange;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
@@ -19,12 +23,16 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.ScanEstimator;
 import io.kintsugi.scan.task.ScanSpec;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Validates and handles the calls of [ScanContract].
@@ -64,10 +72,8 @@ final class ScanRequestHandler {
   }
 
   private Future<ScanStarted> start(StartScan request) {
-    if (request.strategy() != ScanStrategy.FULL) {
-      return rejectField(
-          "strategy", "strategy " + request.strategy() + " is not available yet; use Full");
-    }
+    ScanRequestValidator.validate(request, env.clock().instant());
+    boolean full = request.strategy() == ScanStrategy.FULL;
     var policies = coordinator.policies();
     var mode = request.mode();
     if (mode == null) {
@@ -80,12 +86,13 @@ final class ScanRequestHandler {
     }
     var spec =
         new ScanSpec(
-            ScanStrategy.FULL,
+            request.strategy(),
             mode,
             request.buckets(),
-            request.includeSystemObjects(),
+            !full || request.includeSystemObjects(),
             maxObjects,
-            ScanSpec.Trigger.ON_DEMAND);
+            ScanSpec.Trigger.ON_DEMAND,
+            full ? null : request.selection());
     long limit = policies == null ? 0 : policies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
     return requireBucketsExist(spec.buckets())
         .compose(_ -> estimateSize(spec))
@@ -120,6 +127,54 @@ final class ScanRequestHandler {
   }
 
   private Future<ScopeSize> estimateSize(ScanSpec spec) {
+    return switch (spec.strategy()) {
+      case FULL -> estimateScope(spec);
+      case SMART -> {
+        double rate = Objects.requireNonNull(spec.parameters().sampleRate());
+        yield estimateScope(spec)
+            .map(all ->
+                new ScopeSize(Math.round(all.objects() * rate), Math.round(all.bytes() * rate)));
+      }
+      case INCREMENTAL, TARGETED -> estimateSources(spec.sources());
+    };
+  }
+
+  /// Counts only the first page of each source, and rejects unknown targets.
+  private Future<ScopeSize> estimateSources(List<SegmentSource> sources) {
+    var ranges = new ArrayList<SegmentRange>();
+    return SequentialFutures.forEach(
+            IntStream.range(0, sources.size()).boxed().toList(),
+            index -> listFirstRanges(index, sources.get(index)).map(ranges::addAll))
+        .map(_ ->
+            new ScopeSize(
+                ranges.stream().mapToLong(SegmentRange::objects).sum(),
+                ranges.stream().mapToLong(SegmentRange::bytes).sum()));
+  }
+
+  private Future<List<SegmentRange>> listFirstRanges(int index, SegmentSource source) {
+    var target = source.target();
+    return env.bus()
+        .request(CatalogScanSelectionContract.SPLIT_SEGMENTS, new SplitSegments(source, ""))
+        .compose(page -> {
+          long objects = page.ranges().stream().mapToLong(SegmentRange::objects).sum();
+          if (target == null || objects > 0 || page.more()) {
+            return Future.succeededFuture(page.ranges());
+          }
+          return env.bus()
+              .request(CatalogContract.GET_BUCKET, new GetBucket(target.bucket()))
+              .recover(cause ->
+                  Future.failedFuture(
+                      KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                          ? ScanRequestValidator.unknownBucket(index, target).withCause(cause)
+                          : cause))
+              .map(_ -> {
+                ScanRequestValidator.requireMatch(index, target, objects);
+                return page.ranges();
+              });
+        });
+  }
+
+  private Future<ScopeSize> estimateScope(ScanSpec spec) {
     Future<ScopeSize> total =
         spec.buckets().isEmpty()
             ? env.bus()

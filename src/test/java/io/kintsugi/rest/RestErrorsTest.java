@@ -127,7 +127,7 @@ class RestErrorsTest extends RestFixture {
             "{\"strategy\":{\"type\":\"Full\",\"depth\":1}}",
             400,
             "INVALID_REQUEST",
-            "strategy.depth is unknown; allowed fields: type, mode, scope"),
+            "strategy.depth is unknown; allowed fields: type, mode, since"),
         bad(
             "POST",
             scan,

@@ -45,6 +45,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
@@ -529,7 +530,7 @@ class ScanVerticleTest {
 
   @ParameterizedTest
   @EnumSource(names = {"INCREMENTAL", "SMART", "TARGETED"})
-  void rejectsUnsupportedStrategies(ScanStrategy strategy) throws Exception {
+  void rejectsStrategyWithoutItsParameter(ScanStrategy strategy) throws Exception {
     deploy();
     var request = new StartScan(strategy, ScanMode.QUICK, List.of(), false, null, Priority.LOW);
     assertThatThrownBy(() -> call(ScanContract.START_SCAN, request))
@@ -538,8 +539,28 @@ class ScanVerticleTest {
             failure -> {
               assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
               assertThat(failure.text()).contains("strategy").contains(strategy.toString());
-              assertThat(failure.detail("field")).isEqualTo("strategy");
+              assertThat(failure.detail("field")).startsWith("strategy.");
             });
+  }
+
+  @Test
+  void resumesScanAfterSaveAndLookupBothFail() throws Exception {
+    store("photos", 1);
+    var failures = new AtomicInteger(1);
+    var timeout = KintsugiException.of(FailureCode.TIMEOUT, "no response");
+    services.catalog.beforeScanSave =
+        _ -> {
+          if (failures.getAndDecrement() <= 0) {
+            return Future.succeededFuture();
+          }
+          services.catalog.failingScanLookups.set(1);
+          return Future.failedFuture(timeout);
+        };
+    deploy();
+    var id = start(ScanMode.DEEP, Priority.NORMAL);
+    assertThat(next(ended).scanId()).isEqualTo(id);
+    assertThat(services.catalog.failingScanLookups.get()).isNotPositive();
+    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).complete()).isTrue();
   }
 
   private void publishChanges(

@@ -69,6 +69,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -84,6 +85,7 @@ public final class InMemoryCatalog {
 
   public volatile long sessionLeaseMillis = 3_000;
 
+  public final AtomicInteger failingScanLookups = new AtomicInteger();
   public final Map<String, SegmentRow> rows = new ConcurrentSkipListMap<>();
   public final Map<String, ScanRow> scans = new ConcurrentHashMap<>();
   public final List<Issue> issues = new CopyOnWriteArrayList<>();
@@ -284,6 +286,9 @@ public final class InMemoryCatalog {
     bus.handle(
         CatalogScanContract.FIND_SCAN,
         request -> {
+          if (failingScanLookups.getAndDecrement() > 0) {
+            return Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response"));
+          }
           var row = scans.get(request.scanId());
           return row == null
               ? Future.failedFuture(

@@ -1,6 +1,7 @@
 package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.QueryString;
@@ -11,8 +12,10 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi scan`: starts, inspects, pauses, resumes and cancels scans.
@@ -36,9 +39,38 @@ public final class ScanCommand extends Subcommand {
   int start(
       @Option(
               names = "--strategy",
-              defaultValue = "Full",
-              description = "Scan strategy; default: Full.")
-          String strategy,
+              description =
+                  "Full, Incremental, Smart or Targeted; default: implied by the other options.")
+          @Nullable String strategy,
+      @Option(
+              names = "--since",
+              paramLabel = "TIME",
+              description =
+                  "Incremental: scans data written since a time, or in the last 24h, 7d and so on.")
+          @Nullable String since,
+      @Option(
+              names = "--sample-rate",
+              description = "Smart: share of the store to scan, such as 0.1.")
+          @Nullable Double sampleRate,
+      @Option(
+              names = "--favor-unscanned",
+              arity = "1",
+              description = "Smart: prefers data that was never scanned; default: true.")
+          @Nullable Boolean favorUnscanned,
+      @Option(
+              names = "--object",
+              paramLabel = "BUCKET/KEY",
+              description = "Targeted: object to scan; repeatable.")
+          @Nullable List<String> objects,
+      @Option(
+              names = "--prefix",
+              paramLabel = "BUCKET/PREFIX",
+              description = "Targeted: key prefix to scan; repeatable.")
+          @Nullable List<String> prefixes,
+      @Option(
+              names = "--version-id",
+              description = "Targeted: version of the object; default: all.")
+          @Nullable String versionId,
       @Option(
               names = "--mode",
               description = "Quick, Normal or Deep; default: from the scan policy.")
@@ -54,8 +86,19 @@ public final class ScanCommand extends Subcommand {
           @Nullable String priority,
       @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     var body = AdminApiClient.object();
-    var strategyJson = body.putObject("strategy").put("type", strategy);
-    strategyJson.put("mode", mode);
+    var strategyJson = body.putObject("strategy");
+    strategyJson
+        .put("mode", mode)
+        .put("since", since)
+        .put("sample_rate", sampleRate)
+        .put("favor_unscanned", favorUnscanned);
+    addTargets(strategyJson, "object", objects, versionId);
+    addTargets(strategyJson, "prefix", prefixes, versionId);
+    if (versionId != null && objects == null) {
+      throw new ParameterException(
+          new CommandLine(new ScanCommand()), "--version-id requires --object");
+    }
+    strategyJson.put("type", strategy == null ? impliedStrategy(strategyJson) : strategy);
     if (buckets != null || maxObjects != null) {
       var scope = strategyJson.putObject("scope");
       if (buckets != null) {
@@ -81,6 +124,29 @@ public final class ScanCommand extends Subcommand {
                         data.path("estimated_duration").asText("-")));
   }
 
+  private static void addTargets(
+      ObjectNode strategy, String field, @Nullable List<String> paths, @Nullable String versionId) {
+    for (var path : paths == null ? List.<String>of() : paths) {
+      var parts = path.split("/", 2);
+      strategy
+          .withArrayProperty("targets")
+          .addObject()
+          .put("bucket", parts[0])
+          .put(field, parts.length == 1 ? "" : parts[1])
+          .put("version_id", versionId);
+    }
+  }
+
+  private static String impliedStrategy(JsonNode strategy) {
+    if (strategy.hasNonNull("since")) {
+      return "Incremental";
+    }
+    if (strategy.hasNonNull("sample_rate")) {
+      return "Smart";
+    }
+    return strategy.has("targets") ? "Targeted" : "Full";
+  }
+
   @Command(mixinStandardHelpOptions = true, description = "Shows a scan's progress and issues.")
   int status(
       @Parameters(paramLabel = "SCAN") String id,
@@ -92,12 +158,13 @@ public final class ScanCommand extends Subcommand {
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var data = api().get("/admin/scan" + new QueryString().add("status", status));
-    var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
+    var table = new TextTable("SCAN", "STATUS", "STRATEGY", "MODE", "DONE", "OBJECTS", "ISSUES");
     for (var scan : data.path("scans")) {
       var progress = scan.path("progress");
       table.row(
           scan.path("scan_id").asText(),
           scan.path("status").asText() + (scan.hasNonNull("warning") ? ", incomplete" : ""),
+          scan.path("strategy").asText("-"),
           scan.path("mode").asText("-"),
           percent(progress),
           progress.path("objects_scanned").asText("-"),

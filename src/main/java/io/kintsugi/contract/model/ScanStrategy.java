@@ -1,6 +1,6 @@
 package io.kintsugi.contract.model;
 
-/// How a scan selects its data. The API defines four strategies; only [#FULL] is implemented.
+/// How a scan selects its data.
 public enum ScanStrategy implements LabeledEnum {
   FULL("Full"),
   INCREMENTAL("Incremental"),

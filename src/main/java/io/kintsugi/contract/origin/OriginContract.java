@@ -459,12 +459,23 @@ public final class OriginContract {
   ///
   /// @param packLocation null for a standalone file
   /// @param throttled whether reads are slowed down while clients are busy
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record VerifyShard(
       String name,
       String incarnation,
       VerifyDepth depth,
       @Nullable PackLocation packLocation,
-      boolean throttled) {
+      boolean throttled,
+      long bytesPerSecond) {
+    public VerifyShard(
+        String name,
+        String incarnation,
+        VerifyDepth depth,
+        @Nullable PackLocation packLocation,
+        boolean throttled) {
+      this(name, incarnation, depth, packLocation, throttled, 0);
+    }
+
     public VerifyShard(
         String name, String incarnation, VerifyDepth depth, @Nullable PackLocation packLocation) {
       this(name, incarnation, depth, packLocation, false);

@@ -14,8 +14,10 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
+import io.kintsugi.contract.model.ScanTarget;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.rest.support.JsonNumbers;
@@ -27,9 +29,13 @@ import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to start, inspect, pause, resume and cancel scans.
 public final class ScanResource {
@@ -52,11 +58,11 @@ public final class ScanResource {
   }
 
   private Future<RestResponse> start(RestRequest httpRequest) {
-    var request = httpRequest.body(ScanResource::readStart);
+    var request = httpRequest.body(this::readStart);
     return env.bus().request(ScanContract.START_SCAN, request).map(ScanResource::startedResponse);
   }
 
-  private static StartScan readStart(JsonFieldReader body) {
+  private StartScan readStart(JsonFieldReader body) {
     var priority = Priority.parse(Objects.requireNonNullElse(body.text("priority"), ""));
     var strategy = Objects.requireNonNull(body.object("strategy"));
     var mode = strategy.choice("mode", ScanMode.class);
@@ -70,7 +76,39 @@ public final class ScanResource {
         buckets == null ? List.of() : buckets,
         Boolean.TRUE.equals(system),
         maxObjects,
-        priority.orElse(Priority.NORMAL));
+        priority.orElse(Priority.NORMAL),
+        new ScanSelection(
+            readSince(strategy),
+            strategy.number("sample_rate"),
+            strategy.flag("favor_unscanned"),
+            strategy.objects("targets").stream().map(ScanResource::readTarget).toList()));
+  }
+
+  /// Accepts a timestamp, or a duration before now.
+  private @Nullable Instant readSince(JsonFieldReader strategy) {
+    var text = strategy.text("since");
+    if (text == null) {
+      return null;
+    }
+    var millis = DurationFormat.parseMillis(text);
+    if (millis.isPresent()) {
+      return env.clock().instant().minusMillis(millis.getAsLong());
+    }
+    try {
+      return OffsetDateTime.parse(text).toInstant();
+    } catch (DateTimeParseException e) {
+      strategy.reject(
+          "since", "must be a time such as 2026-01-15T10:30:00Z or a duration such as 24h");
+      return null;
+    }
+  }
+
+  private static ScanTarget readTarget(JsonFieldReader target) {
+    return new ScanTarget(
+        target.requiredText("bucket"),
+        target.text("object"),
+        target.text("prefix"),
+        target.text("version_id"));
   }
 
   private static RestResponse startedResponse(ScanStarted scan) {

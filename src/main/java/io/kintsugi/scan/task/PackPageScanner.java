@@ -29,7 +29,7 @@ final class PackPageScanner {
   private final Map<String, OriginState> origins;
   private final @Nullable Long objectsLeft;
   private final PackVerifyClient verifyClient;
-  private final PackedSegmentChecker segmentChecker;
+  private final SegmentChecker segmentChecker;
   private ScanCounters counters = ScanCounters.NONE;
   private boolean allInScope = true;
   private long lastOffset = -1;
@@ -45,7 +45,7 @@ final class PackPageScanner {
     this.origins = origins;
     this.objectsLeft = objectsLeft;
     verifyClient = new PackVerifyClient(context);
-    segmentChecker = new PackedSegmentChecker(context, origins, verifyClient);
+    segmentChecker = new SegmentChecker(context, origins, verifyClient);
   }
 
   void cancel() {
@@ -191,7 +191,7 @@ final class PackPageScanner {
   private void recordIssues(SegmentAssessment assessment) {
     var issues = ScanIssueFactory.forSegment(assessment, context.env().clock().instant());
     context.issueSink().accept(issues);
-    if (unit.equals(PackedSegmentChecker.firstDamagedPack(assessment))) {
+    if (unit.equals(SegmentChecker.firstDamagedPack(assessment))) {
       context.publish(issues);
       counters = counters.plus(new ScanCounters(0, 0, 0, issues.size(), 0, List.of()));
     }

@@ -42,6 +42,10 @@ final class PackVerifyClient {
     cancelled = true;
   }
 
+  boolean isCancelled() {
+    return cancelled;
+  }
+
   long readBytes() {
     return readBytes;
   }

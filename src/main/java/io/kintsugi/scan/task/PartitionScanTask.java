@@ -155,7 +155,7 @@ final class PartitionScanTask implements ScanTask {
     var mixed =
         rows.stream().filter(row -> !originResults.isEmpty() && hasPackedShard(row)).toList();
     var findings = new HashMap<String, ShardFinding>();
-    return new PackedSegmentChecker(context, origins, verifyClient)
+    return new SegmentChecker(context, origins, verifyClient)
         .verifyPackedShards(mixed, findings)
         .map(_ -> {
           for (var row : mixed) {

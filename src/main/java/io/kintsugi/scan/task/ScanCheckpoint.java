@@ -2,6 +2,7 @@ package io.kintsugi.scan.task;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.core.Pure;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param fraction progress from 0 to 1
 /// @param incarnations the origin incarnations when the scan started
 /// @param reason why the scan ended early, or null
+/// @param watermark the commit watermark when a smart scan started, otherwise null
 @Pure
 public record ScanCheckpoint(
     @JsonProperty("begun") boolean started,
@@ -29,7 +31,8 @@ public record ScanCheckpoint(
     double fraction,
     long activeMillis,
     Map<String, String> incarnations,
-    @Nullable String reason) {
+    @Nullable String reason,
+    @Nullable Instant watermark) {
   public static final ScanCheckpoint INITIAL = initial(0, 0);
 
   public ScanCheckpoint {
@@ -38,18 +41,7 @@ public record ScanCheckpoint(
   }
 
   public static ScanCheckpoint initial(long objectsTotal, long bytesTotal) {
-    return new ScanCheckpoint(
-        false,
-        List.of(),
-        null,
-        false,
-        ScanCounters.NONE,
-        objectsTotal,
-        bytesTotal,
-        0,
-        0,
-        Map.of(),
-        null);
+    return planned(objectsTotal, bytesTotal, null);
   }
 
   ScanCheckpoint withReason(String endReason) {
@@ -64,6 +56,25 @@ public record ScanCheckpoint(
         fraction,
         activeMillis,
         incarnations,
-        endReason);
+        endReason,
+        watermark);
+  }
+
+  /// Returns a checkpoint for a scan that has not finished any unit yet.
+  public static ScanCheckpoint planned(
+      long objectsTotal, long bytesTotal, @Nullable Instant watermark) {
+    return new ScanCheckpoint(
+        false,
+        List.of(),
+        null,
+        false,
+        ScanCounters.NONE,
+        objectsTotal,
+        bytesTotal,
+        0,
+        0,
+        Map.of(),
+        null,
+        watermark);
   }
 }

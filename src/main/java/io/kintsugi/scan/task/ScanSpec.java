@@ -3,7 +3,9 @@ package io.kintsugi.scan.task;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
@@ -14,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// The scope and mode of a scan. Stored as JSON in the catalog.
 ///
 /// @param buckets the buckets to scan, or empty for all
+/// @param selection null for a full scan
 @Pure
 public record ScanSpec(
     ScanStrategy strategy,
@@ -21,7 +24,8 @@ public record ScanSpec(
     List<String> buckets,
     boolean includeSystemObjects,
     @Nullable Long maxObjects,
-    Trigger cause) {
+    Trigger cause,
+    @Nullable ScanSelection selection) {
   /// What started the scan.
   public enum Trigger {
     @JsonProperty("asked")
@@ -37,7 +41,19 @@ public record ScanSpec(
   }
 
   public static ScanSpec fullScan(ScanMode mode, boolean includeSystemObjects, Trigger cause) {
-    return new ScanSpec(ScanStrategy.FULL, mode, List.of(), includeSystemObjects, null, cause);
+    return new ScanSpec(
+        ScanStrategy.FULL, mode, List.of(), includeSystemObjects, null, cause, null);
+  }
+
+  public ScanSelection parameters() {
+    return selection == null ? ScanSelection.NONE : selection;
+  }
+
+  /// Returns the segment sources of an incremental or targeted scan.
+  public List<SegmentSource> sources() {
+    return strategy == ScanStrategy.INCREMENTAL
+        ? List.of(new SegmentSource(parameters().since(), null))
+        : parameters().targets().stream().map(target -> new SegmentSource(null, target)).toList();
   }
 
   public VerifyDepth depth() {
@@ -45,12 +61,12 @@ public record ScanSpec(
   }
 
   /// Returns the depth name used in the catalog's coverage records.
-  String coverageDepth() {
+  public String coverageDepth() {
     return mode.name().toLowerCase(Locale.ROOT);
   }
 
   public boolean isFullScan() {
-    return buckets.isEmpty() && maxObjects == null;
+    return strategy == ScanStrategy.FULL && buckets.isEmpty() && maxObjects == null;
   }
 
   BucketScope scope() {

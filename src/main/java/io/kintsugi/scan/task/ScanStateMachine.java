@@ -3,6 +3,7 @@ package io.kintsugi.scan.task;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -110,7 +111,8 @@ public sealed interface ScanStateMachine {
             checkpoint.fraction(),
             checkpoint.activeMillis(),
             origins,
-            null),
+            null,
+            checkpoint.watermark()),
         List.copyOf(all),
         priorityUnits.size(),
         position,
@@ -119,6 +121,18 @@ public sealed interface ScanStateMachine {
         new TreeSet<>(),
         new TreeMap<>(),
         checkpoint.counters());
+  }
+
+  /// Starts or resumes a scan that lists only its remaining units, in the order to scan them.
+  static Scanning startRanked(ScanCheckpoint checkpoint, List<ScanUnit> remaining) {
+    var ids = new ArrayList<String>();
+    var lastUnit = checkpoint.lastUnit();
+    if (lastUnit != null) {
+      // Finished units keep their positions, so that progress does not fall back.
+      ids.addAll(Collections.nCopies(ScanUnit.rankOf(lastUnit) + 1, lastUnit));
+    }
+    remaining.forEach(unit -> ids.add(unit.rankedId(ids.size())));
+    return start(checkpoint, ids, List.of(), Map.of());
   }
 
   private static int positionAfter(
@@ -285,7 +299,8 @@ public sealed interface ScanStateMachine {
         fraction,
         activeMillis,
         checkpoint.incarnations(),
-        null);
+        null,
+        checkpoint.watermark());
   }
 
   private static SortedSet<Integer> with(SortedSet<Integer> set, int position) {

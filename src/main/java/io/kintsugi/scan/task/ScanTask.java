@@ -19,6 +19,8 @@ public interface ScanTask {
     return switch (ScanUnit.parse(action.unit())) {
       case ScanUnit.Partition(var partition) ->
           new PartitionScanTask(context, partition, action.objectsLeft());
+      case ScanUnit.OriginPartition unit -> new OriginPartitionScanTask(context, unit);
+      case ScanUnit.Range range -> new SegmentRangeScanTask(context, range);
       case ScanUnit.PackInventory(var origin) -> new PackInventoryScanTask(context, origin);
       case ScanUnit.Pack(var origin, var pack) ->
           new PackScanTask(context, origin, pack, action.objectsLeft());

@@ -79,6 +79,20 @@ public record ScanTaskContext(
         });
   }
 
+  /// Reports the damage of the segments, publishes their issues and returns them.
+  Future<List<Issue>> reportIssues(List<SegmentAssessment> assessments) {
+    return reportDamage(assessments)
+        .map(_ -> {
+          var now = env.clock().instant();
+          var issues =
+              assessments.stream()
+                  .flatMap(segment -> ScanIssueFactory.forSegment(segment, now).stream())
+                  .toList();
+          publish(issues);
+          return issues;
+        });
+  }
+
   /// Stores per-origin corruption counts. Quick scans read no data and store none.
   Future<Void> recordVerifyStats(OriginCorruptionCounter corruptionCounter) {
     var stats = corruptionCounter.toList();

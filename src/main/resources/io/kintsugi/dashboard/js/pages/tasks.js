@@ -11,14 +11,49 @@ const SCAN_MODES = [
   ['Deep', 'Deep: every block'],
 ];
 
-export function ScanButton() {
-  const start = ({ mode, buckets }) =>
-    request('POST', '/admin/scan/start', { strategy: { type: 'Full', mode, scope: { buckets: format.list(buckets) } } });
-  const dialog = html`
+const SCAN_STRATEGIES = {
+  Full: {
+    label: 'Full: everything',
+    fields: () => html`<${Field} key="buckets" name="buckets" label="Buckets" placeholder="All buckets" help="Separate names with commas." />`,
+    parameters: ({ buckets }) => ({ scope: { buckets: format.list(buckets) } }),
+  },
+  Incremental: {
+    label: 'Incremental: recent writes',
+    fields: () => html`<${Field} key="since" name="since" label="Written since" required value="24h" help="A duration such as 24h, or a time such as 2026-01-15T10:30:00Z." />`,
+    parameters: ({ since }) => ({ since }),
+  },
+  Smart: {
+    label: 'Smart: a sample where damage is likely',
+    fields: () => html`
+      <${Field} key="rate" name="sample_rate" label="Sample rate" type="number" min="0" max="1" step="any" required value="0.1" help="Above 0 and at most 1." />
+      <${Field} key="favor" name="favor_unscanned" label="Prefer data that was never scanned" type="checkbox" value=${true} />`,
+    parameters: ({ sample_rate, favor_unscanned }) => ({ sample_rate, favor_unscanned }),
+  },
+  Targeted: {
+    label: 'Targeted: an object or prefix',
+    fields: () => html`
+      <${Field} key="bucket" name="bucket" label="Bucket" required />
+      <${Field} key="prefix" name="prefix" label="Key or prefix" placeholder="The whole bucket" />`,
+    parameters: ({ bucket, prefix }) => ({ targets: [prefix ? { bucket, prefix } : { bucket }] }),
+  },
+};
+
+function ScanDialog() {
+  const [type, setType] = useState('Full');
+  const strategy = SCAN_STRATEGIES[type];
+  const types = Object.entries(SCAN_STRATEGIES).map(([name, { label }]) => [name, label]);
+  const start = (values) =>
+    request('POST', '/admin/scan/start', { strategy: { type, mode: values.mode, ...strategy.parameters(values) } });
+  return html`
     <${FormDialog} title="Start a scan" submitLabel="Start scan" done="Scan started" onSubmit=${start}>
+      <${Field} name="type" label="What to scan" options=${types} value="Full" onChange=${(event) => setType(event.target.value)} />
       <${Field} name="mode" label="What to check" options=${SCAN_MODES} value="Deep" />
-      <${Field} name="buckets" label="Buckets" placeholder="All buckets" help="Separate names with commas." />
+      ${strategy.fields()}
     <//>`;
+}
+
+export function ScanButton() {
+  const dialog = html`<${ScanDialog} />`;
   return can('admin') && html`<${DialogButton} style="btn-primary" dialog=${dialog}><${Icon} name="search" /> Scan now<//>`;
 }
 

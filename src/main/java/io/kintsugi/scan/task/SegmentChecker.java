@@ -13,6 +13,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
@@ -24,9 +25,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Checks the other shards of segments with a damaged packed copy, since they determine the
-/// severity.
-final class PackedSegmentChecker {
+/// Checks every shard of individual segments, packed or not. Tasks that read a single origin use it
+/// for the other shards of a damaged segment, since they determine the severity.
+final class SegmentChecker {
   private static final Comparator<PackVerifyClient.RecordRef> BY_LOCATION =
       Comparator.comparing(PackVerifyClient.RecordRef::originId)
           .thenComparing(PackVerifyClient.RecordRef::pack)
@@ -35,8 +36,9 @@ final class PackedSegmentChecker {
   private final ScanTaskContext context;
   private final Map<String, OriginState> origins;
   private final PackVerifyClient verifyClient;
+  private long fileReadBytes;
 
-  PackedSegmentChecker(
+  SegmentChecker(
       ScanTaskContext context, Map<String, OriginState> origins, PackVerifyClient verifyClient) {
     this.context = context;
     this.origins = origins;
@@ -119,31 +121,49 @@ final class PackedSegmentChecker {
         0);
   }
 
+  /// Reads one segment at a time, and its shards in parallel.
   private Future<Void> verifyFileShards(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
-    Future<Void> done = Future.succeededFuture();
-    for (var row : rows) {
-      for (var location : row.segment().locations()) {
-        if (location.packed() == null && needsVerification(row.segment(), location, findings)) {
-          done =
-              done.compose(_ -> verifyShard(row.segment(), location))
-                  .map(finding -> {
-                    findings.put(finding.name(), finding);
-                    return null;
-                  });
-        }
-      }
-    }
-    return done;
+    return SequentialFutures.forEach(
+        rows,
+        row -> {
+          if (verifyClient.isCancelled()) {
+            return ScanTaskContext.cancelledFuture();
+          }
+          var segment = row.segment();
+          var files =
+              segment.locations().stream()
+                  .filter(location ->
+                      location.packed() == null && needsVerification(segment, location, findings))
+                  .toList();
+          long bytesPerSecond =
+              ScanBandwidthAllocator.perOrigin(context.shareBytesPerSecond(), files.size());
+          return Future.all(
+              files.stream()
+                  .map(location ->
+                      verifyShard(segment, location, bytesPerSecond)
+                          .map(finding -> {
+                            findings.put(finding.name(), finding);
+                            fileReadBytes += finding.readBytes();
+                            return finding;
+                          }))
+                  .toList());
+        });
   }
 
-  private Future<ShardFinding> verifyShard(Segment segment, ShardLocation location) {
+  long readBytes() {
+    return fileReadBytes + verifyClient.readBytes();
+  }
+
+  private Future<ShardFinding> verifyShard(
+      Segment segment, ShardLocation location, long bytesPerSecond) {
     var name = DamageClassifier.shardName(segment, location);
     return context
         .env()
         .bus()
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
-            new VerifyShard(name, location.incarnation(), context.depth(), location.packed()))
+            new VerifyShard(
+                name, location.incarnation(), context.depth(), null, true, bytesPerSecond))
         .otherwise(cause ->
             new ShardFinding(
                 name,

@@ -1,0 +1,85 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ScanTarget;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs that select a part of the store for a scan.
+///
+/// A unit is a partition or a pack on one origin, and is identified by the name of either.
+public final class CatalogScanSelectionContract {
+  public static final RpcMethod<SplitSegments, SegmentRanges> SPLIT_SEGMENTS =
+      new RpcMethod<>(
+          "catalog.call.split-segments.v1", SplitSegments.class, SegmentRanges.class, 60_000);
+  public static final RpcMethod<ListRange, SegmentIds> LIST_SEGMENT_RANGE =
+      new RpcMethod<>("catalog.call.list-segment-range.v1", ListRange.class, SegmentIds.class);
+  public static final RpcMethod<RecordSegmentsVerified, EmptyResponse> RECORD_SEGMENTS_VERIFIED =
+      new RpcMethod<>(
+          "catalog.call.record-segments-verified.v1",
+          RecordSegmentsVerified.class,
+          EmptyResponse.class);
+  public static final RpcMethod<GetUnitHistory, UnitHistories> GET_UNIT_HISTORY =
+      new RpcMethod<>(
+          "catalog.call.get-unit-history.v1", GetUnitHistory.class, UnitHistories.class, 60_000);
+
+  /// A sequence of segments: those of `target` by key, or else those written since `since` by time.
+  public record SegmentSource(@Nullable Instant since, @Nullable ScanTarget target) {}
+
+  /// Splits the next part of a source into ranges of about 1,000 objects or 1 GiB. An unknown
+  /// bucket yields no ranges.
+  ///
+  /// @param after an opaque position, or empty for the start
+  public record SplitSegments(SegmentSource source, String after) {}
+
+  /// A range that starts after the preceding one and ends at `until`, inclusive.
+  public record SegmentRange(String until, long objects, long bytes) {}
+
+  public record SegmentRanges(List<SegmentRange> ranges, boolean more) {
+    public SegmentRanges {
+      ranges = List.copyOf(ranges);
+    }
+  }
+
+  /// Lists the live segments between two positions by write id.
+  ///
+  /// @param afterWriteId null for the first page
+  public record ListRange(
+      SegmentSource source, String after, String until, @Nullable String afterWriteId) {}
+
+  public record SegmentIds(List<String> writeIds, boolean more) {
+    public SegmentIds {
+      writeIds = List.copyOf(writeIds);
+    }
+  }
+
+  /// Records that every byte of these segments was read and found intact. Idempotent.
+  public record RecordSegmentsVerified(List<String> writeIds, Instant at) {
+    public RecordSegmentsVerified {
+      writeIds = List.copyOf(writeIds);
+    }
+  }
+
+  /// Lists the units of an origin that were scanned, damaged or recently written.
+  ///
+  /// @param depth quick, normal or deep; scans at a greater depth count as well
+  public record GetUnitHistory(String originId, String depth) {}
+
+  /// What is known about one unit.
+  ///
+  /// @param verified when it was last scanned, or null if never
+  /// @param written its last write, or null if that is not among the store's most recent
+  /// @param faults damaged shards reported in it; forgotten after 30 days without a report
+  public record UnitHistory(
+      String unit, @Nullable Instant verified, @Nullable Instant written, long faults) {}
+
+  public record UnitHistories(List<UnitHistory> units) {
+    public UnitHistories {
+      units = List.copyOf(units);
+    }
+  }
+
+  private CatalogScanSelectionContract() {}
+}

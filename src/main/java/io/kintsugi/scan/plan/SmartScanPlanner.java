@@ -1,0 +1,132 @@
+package io.kintsugi.scan.plan;
+
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistory;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.scan.plan.SmartSampler.Candidate;
+import io.kintsugi.scan.task.ScanCheckpoint;
+import io.kintsugi.scan.task.ScanSpec;
+import io.kintsugi.scan.task.ScanStateMachine;
+import io.kintsugi.scan.task.ScanUnit;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Lists the partitions and packs of each origin with their history, and samples them.
+///
+/// The sample is not stored. A resumed scan draws the remainder from the units that have not been
+/// scanned since it started.
+public final class SmartScanPlanner {
+  private static final int PACKS_PER_PAGE = 1000;
+
+  private final RuntimeEnvironment env;
+
+  private record Inventory(List<Candidate> units, List<Candidate> faulty) {}
+
+  public SmartScanPlanner(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public Future<ScanStateMachine.Scanning> plan(ScanSpec spec, ScanCheckpoint saved) {
+    return withWatermark(saved)
+        .compose(checkpoint ->
+            env.bus()
+                .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+                .compose(pool -> listUnits(spec, pool.origins()))
+                .map(inventory ->
+                    ScanStateMachine.startRanked(checkpoint, sample(spec, checkpoint, inventory))));
+  }
+
+  private Future<ScanCheckpoint> withWatermark(ScanCheckpoint saved) {
+    return saved.started()
+        ? Future.succeededFuture(saved)
+        : env.bus()
+            .request(CatalogScanContract.GET_HORIZON, new GetHorizon())
+            .map(horizon -> ScanCheckpoint.planned(saved.objectsTotal(), 0, horizon.at()));
+  }
+
+  private List<ScanUnit> sample(ScanSpec spec, ScanCheckpoint checkpoint, Inventory inventory) {
+    var parameters = spec.parameters();
+    var started = Objects.requireNonNull(checkpoint.watermark());
+    int finished = checkpoint.lastUnit() == null ? 0 : ScanUnit.rankOf(checkpoint.lastUnit()) + 1;
+    int size =
+        (int) Math.ceil(Objects.requireNonNull(parameters.sampleRate()) * inventory.units().size());
+    var remaining =
+        inventory.units().stream()
+            .filter(unit -> !checkpoint.started() || unit.verified().isBefore(started))
+            .toList();
+    return new SmartSampler(
+            remaining,
+            inventory.faulty(),
+            !Boolean.FALSE.equals(parameters.favorUnscanned()),
+            env.clock().instant())
+        .select(Math.max(0, size - finished), env.random()).stream()
+            .map(unit -> ScanUnit.onOrigin(unit.originId(), unit.history().unit()))
+            .toList();
+  }
+
+  /// Includes origins that are down, so that the scan reports their shards as unreachable.
+  private Future<Inventory> listUnits(ScanSpec spec, List<OriginState> origins) {
+    var inventory = new Inventory(new ArrayList<>(), new ArrayList<>());
+    return env.bus()
+        .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
+        .compose(store ->
+            SequentialFutures.forEach(
+                origins,
+                origin -> {
+                  var names = new ArrayList<>(store.partitions());
+                  return listPacks(origin.id(), null, names)
+                      .compose(_ -> addUnits(spec, origin.id(), names, inventory));
+                }))
+        .map(inventory);
+  }
+
+  private Future<?> addUnits(
+      ScanSpec spec, String originId, List<String> names, Inventory inventory) {
+    return env.bus()
+        .request(
+            CatalogScanSelectionContract.GET_UNIT_HISTORY,
+            new GetUnitHistory(originId, spec.coverageDepth()))
+        .onSuccess(response -> {
+          var byName = new HashMap<String, UnitHistory>();
+          for (var history : response.units()) {
+            byName.put(history.unit(), history);
+            if (history.faults() > 0) {
+              inventory.faulty().add(new Candidate(originId, history));
+            }
+          }
+          for (var name : names) {
+            inventory
+                .units()
+                .add(
+                    new Candidate(
+                        originId, byName.getOrDefault(name, new UnitHistory(name, null, null, 0))));
+          }
+        });
+  }
+
+  private Future<Void> listPacks(String originId, @Nullable PackRef after, List<String> names) {
+    return env.bus()
+        .request(CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, PACKS_PER_PAGE))
+        .compose(page -> {
+          page.packs().forEach(pack -> names.add(pack.pack()));
+          return page.nextAfter() == null
+              ? Future.succeededFuture()
+              : listPacks(originId, page.nextAfter(), names);
+        });
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.scan.plan;
+
+import org.jspecify.annotations.NullMarked;
