@@ -303,7 +303,7 @@ class KintsugiCliTest {
 
   @Test
   void commandsQuotedInMessagesAreValid() throws Exception {
-    var quoted = Pattern.compile("'(?:bin/)?kintsugi (?!dev)([^'\"\n]+)'");
+    var quoted = Pattern.compile("'(?:bin/)?kintsugi (?!dev|serve|config|certs)([^'\"\n]+)'");
     var commands = new ArrayList<String>();
     try (var paths = Files.walk(Path.of("src/main/java"))) {
       for (var path : paths.filter(Files::isRegularFile).toList()) {

@@ -3,6 +3,7 @@ package io.kintsugi.cli.command;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
+import io.kintsugi.config.CertsCommand;
 import io.kintsugi.config.NodeOptions;
 import io.kintsugi.config.ServeOptions;
 import java.util.concurrent.Callable;
@@ -31,6 +32,7 @@ public final class CompletionCommand extends Subcommand implements Callable<Inte
     var config = new CommandLine(CommandSpec.create()).addSubcommand("check", new ServeOptions());
     return root.addSubcommand("dev", new NodeOptions())
         .addSubcommand("serve", new ServeOptions())
+        .addSubcommand("certs", new CertsCommand())
         .addSubcommand("config", config);
   }
 }
