@@ -1,6 +1,8 @@
 package io.kintsugi.node;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
@@ -11,6 +13,7 @@ import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -31,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Follows `docs/how-to/grow-into-a-cluster.md` with real processes, and then runs the resulting
 /// cluster behind the HAProxy configuration in `deploy/` (F12, G5).
+@Tag("long")
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class GrowIntoClusterIT {
@@ -98,7 +102,9 @@ class GrowIntoClusterIT {
           .atMost(TIMEOUT)
           .untilAsserted(() ->
               assertThat(cluster.node(name).rest().get("/api/v1/origins").path("origins"))
-                  .filteredOn(origin -> origin.path("writable").asBoolean())
+                  .filteredOn(origin ->
+                      origin.path("role").asText().equals("shards")
+                          && origin.path("writable").asBoolean())
                   .hasSize(count));
     }
   }
@@ -237,6 +243,43 @@ class GrowIntoClusterIT {
 
   @Test
   @Order(4)
+  void treeOfLocalAndSharedOriginsIsReadableFromEveryNode() throws Exception {
+    Files.writeString(Files.createDirectories(root.resolve("files")).resolve("local.txt"), "local");
+    var rest = cluster.node("n1").rest();
+    rest.post(
+        "/api/v1/origins",
+        new JsonObject(localOrigin("files", "n2")).put("role", "files").encode());
+    rest.post(
+        "/api/v1/origins",
+        """
+        {"id": "cloud", "origin_type": "s3", "role": "files", "endpoint": "%s", "bucket": "old",
+         "path_style": true, "credentials": {"access_key": "%s", "secret_key": "%s"}}
+        """
+            .formatted(
+                cluster.node("n2").s3Url(), NodeS3Client.ACCESS_KEY, NodeS3Client.SECRET_KEY));
+    rest.put(
+        "/api/v1/trees/tree", "{\"sources\": [{\"origin\": \"files\"}, {\"origin\": \"cloud\"}]}");
+
+    NAMES.forEach(GrowIntoClusterIT::awaitTreeReadable);
+    assertThat(rest.get("/api/v1/origins/cloud").path("node").asText()).isEqualTo("n1");
+  }
+
+  private static void awaitTreeReadable(String name) {
+    try (var s3 = new NodeS3Client(cluster.node(name).s3Url())) {
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .untilAsserted(() -> {
+            assertThat(s3.get("tree", "local.txt"))
+                .asString(StandardCharsets.UTF_8)
+                .isEqualTo("local");
+            assertThat(s3.get("tree", "key-1")).isEqualTo(OBJECTS.get("key-1"));
+          });
+    }
+  }
+
+  @Test
+  @Order(5)
   void existingDataSurvivesTheLossOfTheOriginalNode() throws Exception {
     cluster.node("n1").killJvm();
     awaitWritableOrigins(8, List.of("n2", "n3"));
@@ -244,5 +287,29 @@ class GrowIntoClusterIT {
     try (var s3 = new NodeS3Client(cluster.node("n3").s3Url())) {
       OBJECTS.forEach((key, body) -> assertThat(s3.get("old", key)).as(key).isEqualTo(body));
     }
+    awaitTreeReadable("n3");
+  }
+
+  @Test
+  @Order(6)
+  void shardsOfALostNodeAreRebuiltAlthoughItHadMoreDisksThanTheParity() throws Exception {
+    var rest = cluster.node("n2").rest();
+    for (var id : List.of("disk-1", "disk-2", "disk-3", "added")) {
+      // The planner may still be moving from the dead node.
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .untilAsserted(() -> rest.post("/api/v1/origins/" + id + "/mark-lost", ""));
+    }
+
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(rest.get("/api/v1/durability").path("buckets"))
+                .filteredOn(bucket -> bucket.path("bucket").asText().equals("old"))
+                .extracting(
+                    bucket -> bucket.path("survives_losses").asInt(),
+                    bucket -> bucket.path("survives_node_losses").asInt())
+                .containsExactly(tuple(2, 1)));
   }
 }
