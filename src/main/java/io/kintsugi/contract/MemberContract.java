@@ -17,7 +17,7 @@ public final class MemberContract {
 
   /// Published when this node starts to drain its requests before it exits.
   public static final Topic<NodeStopping> NODE_STOPPING =
-      new Topic<>("member.event.stop-requested.v1", NodeStopping.class).local();
+      new Topic<>("member.event.node-stopping.v1", NodeStopping.class).local();
 
   public record NodeStopping() {}
 
