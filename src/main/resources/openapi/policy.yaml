@@ -82,10 +82,18 @@ components:
         concurrent_scanners: {type: integer, minimum: 1, maximum: 64}
         skip_system_objects: {type: boolean}
         priority_buckets: {type: array, items: {type: string}}
+        scan_windows:
+          type: array
+          items: {type: string}
+          description: UTC ranges such as 22:00-06:00 in which Low and Normal scans run; empty for always
+        max_verification_age:
+          type: object
+          additionalProperties: {type: string}
+          description: A duration by bucket. A change is merged; `never` removes a bucket.
       required:
         [version, default_scan_mode, default_scan_interval, default_scan_interval_seconds,
          deep_scan_probability, bandwidth_limit_mbps, concurrent_scanners, skip_system_objects,
-         priority_buckets]
+         priority_buckets, scan_windows, max_verification_age]
       additionalProperties: false
 
     ScanPolicyChange:
@@ -100,6 +108,14 @@ components:
         concurrent_scanners: {type: integer, minimum: 1, maximum: 64}
         skip_system_objects: {type: boolean}
         priority_buckets: {type: array, items: {type: string}}
+        scan_windows:
+          type: array
+          items: {type: string}
+          description: UTC ranges such as 22:00-06:00 in which Low and Normal scans run; empty for always
+        max_verification_age:
+          type: object
+          additionalProperties: {type: string}
+          description: A duration by bucket. A change is merged; `never` removes a bucket.
       additionalProperties: false
 
     HealPolicy:

@@ -106,7 +106,12 @@ final class BenchNode implements AutoCloseable {
 
   /// Runs a full scan and returns its final status.
   JsonNode scan(String mode) throws Exception {
-    var body = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"" + mode + "\"}}";
+    return scan(mode, "\"type\":\"Full\"");
+  }
+
+  /// @param strategyFields the JSON members of the strategy, except for the mode
+  JsonNode scan(String mode, String strategyFields) throws Exception {
+    var body = "{\"strategy\":{" + strategyFields + ",\"mode\":\"" + mode + "\"}}";
     var id = request("POST", "/admin/scan/start", body).get("scan_id").asText();
     while (true) {
       var scan = request("GET", "/admin/scan/" + id + "/status", "");

@@ -264,7 +264,7 @@ public final class CatalogVerticle extends VerticleBase {
     registerUploads(dispatcher, db);
     registerHeals(dispatcher, db, countDb);
     registerOutages(dispatcher, db, countDb);
-    registerScans(dispatcher, db, config);
+    registerScans(dispatcher, db, countDb, config);
     registerGc(dispatcher, db, countDb, config);
     registerJournal(dispatcher, db, countDb);
     var policies = new PolicyRepository(db);
@@ -496,7 +496,8 @@ public final class CatalogVerticle extends VerticleBase {
     journalAsync.handle(CatalogRestripeContract.SWAP_SEGMENT, restripes::swap);
   }
 
-  private static void registerScans(CatalogDispatcher dispatcher, Database db, JsonObject config) {
+  private static void registerScans(
+      CatalogDispatcher dispatcher, Database db, Database countDb, JsonObject config) {
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     var scans = new ScanRepository(db);
     fenceChecked.handle(CatalogScanContract.CREATE_SCAN, scans::create);
@@ -510,7 +511,11 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogScanContract.LIST_SHARDS, partitions::listShards);
     fenceChecked.handle(CatalogScanContract.RECORD_VERIFIED, partitions::recordVerified);
     fenceChecked.handle(CatalogPackContract.FIND_SHARDS, partitions::findShards);
+    fenceChecked.handle(
+        CatalogScanSelectionContract.GET_VERIFICATION_AGE,
+        new UnitHistoryRepository(countDb)::getVerificationAge);
     var ranges = new SegmentRangeRepository(db);
+    fenceChecked.handle(CatalogScanSelectionContract.DESCRIBE_OBJECTS, ranges::describe);
     fenceChecked.handle(CatalogScanSelectionContract.SPLIT_SEGMENTS, ranges::split);
     fenceChecked.handle(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, ranges::list);
     fenceChecked.handle(

@@ -1,9 +1,12 @@
 package io.kintsugi.contract;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanWindows;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -37,7 +40,22 @@ public final class PolicyContract {
 
   public record GetPolicies() {}
 
-  public record Policies(ScanPolicy scan, HealPolicy heal, SystemState system) {}
+  public record Policies(ScanPolicy scan, HealPolicy heal, SystemState system) {
+    /// Returns how many heals a node may run at once. Heals have the first claim on
+    /// `maxConcurrentOperations`, but leave one operation to scans.
+    public int healWorkerLimit() {
+      int configured = Math.min(heal.maxWorkers(), heal.maxConcurrentHeals());
+      return Math.min(configured, Math.max(1, system.maxConcurrentOperations() - 1));
+    }
+
+    /// Returns how many scan tasks may run at once.
+    public int scanTaskLimit() {
+      return Math.max(
+          1,
+          Math.min(
+              scan.concurrentScanners(), system.maxConcurrentOperations() - healWorkerLimit()));
+    }
+  }
 
   /// Scan settings.
   ///
@@ -47,6 +65,8 @@ public final class PolicyContract {
   /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second for all scanners of a node; 0
   ///   means unlimited
   /// @param priorityBuckets buckets that are scanned first
+  /// @param scanWindows when scans below High priority may run; see [ScanWindows]
+  /// @param maxVerificationAgeMillis by bucket, how long its data may go without being read in full
   public record ScanPolicy(
       long version,
       ScanMode defaultScanMode,
@@ -55,9 +75,39 @@ public final class PolicyContract {
       long bandwidthLimitMbps,
       int concurrentScanners,
       boolean skipSystemObjects,
-      List<String> priorityBuckets) {
+      List<String> priorityBuckets,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) List<String> scanWindows,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) Map<String, Long> maxVerificationAgeMillis) {
+    /// In a change, removes the maximum verification age of a bucket.
+    public static final long NO_MAX_AGE = -1;
+
     public ScanPolicy {
       priorityBuckets = List.copyOf(priorityBuckets);
+      scanWindows = List.copyOf(scanWindows);
+      maxVerificationAgeMillis = Map.copyOf(maxVerificationAgeMillis);
+    }
+
+    /// Creates a policy without windows and maximum ages.
+    public ScanPolicy(
+        long version,
+        ScanMode defaultScanMode,
+        long defaultScanIntervalMillis,
+        double deepScanProbability,
+        long bandwidthLimitMbps,
+        int concurrentScanners,
+        boolean skipSystemObjects,
+        List<String> priorityBuckets) {
+      this(
+          version,
+          defaultScanMode,
+          defaultScanIntervalMillis,
+          deepScanProbability,
+          bandwidthLimitMbps,
+          concurrentScanners,
+          skipSystemObjects,
+          priorityBuckets,
+          List.of(),
+          Map.of());
     }
   }
 
@@ -130,6 +180,8 @@ public final class PolicyContract {
   ///
   /// @param status `RUNNING` or `STOPPED`
   /// @param startedAt time of the most recent start
+  /// @param eventBufferSize discovered objects that may wait to be published
+  /// @param maxConcurrentOperations limits the heals and scan tasks of a node together
   public record SystemState(
       long version,
       String systemId,
@@ -142,6 +194,7 @@ public final class PolicyContract {
   ///
   /// @param expectedVersion if set, the call fails with PRECONDITION_FAILED unless this is the
   ///   current version
+  /// @param maxVerificationAgeMillis merged into the current ages
   public record ChangeScanPolicy(
       @Nullable Long expectedVersion,
       @Nullable ScanMode defaultScanMode,
@@ -150,7 +203,32 @@ public final class PolicyContract {
       @Nullable Long bandwidthLimitMbps,
       @Nullable Integer concurrentScanners,
       @Nullable Boolean skipSystemObjects,
-      @Nullable List<String> priorityBuckets) {}
+      @Nullable List<String> priorityBuckets,
+      @Nullable List<String> scanWindows,
+      @Nullable Map<String, Long> maxVerificationAgeMillis) {
+    /// Creates a change that keeps the windows and maximum ages.
+    public ChangeScanPolicy(
+        @Nullable Long expectedVersion,
+        @Nullable ScanMode defaultScanMode,
+        @Nullable Long defaultScanIntervalMillis,
+        @Nullable Double deepScanProbability,
+        @Nullable Long bandwidthLimitMbps,
+        @Nullable Integer concurrentScanners,
+        @Nullable Boolean skipSystemObjects,
+        @Nullable List<String> priorityBuckets) {
+      this(
+          expectedVersion,
+          defaultScanMode,
+          defaultScanIntervalMillis,
+          deepScanProbability,
+          bandwidthLimitMbps,
+          concurrentScanners,
+          skipSystemObjects,
+          priorityBuckets,
+          null,
+          null);
+    }
+  }
 
   /// Updates the heal policy, with the same semantics as [ChangeScanPolicy].
   public record ChangeHealPolicy(

@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanSelection;
@@ -21,6 +22,11 @@ public final class ScanContract {
   /// Published for each issue that a scan finds.
   public static final Topic<IssueFound> ISSUE_FOUND =
       new Topic<>("scan.event.issue-found.v1", IssueFound.class);
+
+  /// Published in batches for the objects that scans check. Quick scans of whole packs do not
+  /// enumerate objects and publish none.
+  public static final Topic<ObjectsDiscovered> OBJECTS_DISCOVERED =
+      new Topic<>("scan.event.objects-discovered.v1", ObjectsDiscovered.class);
 
   public static final Topic<ScanEnded> SCAN_ENDED =
       new Topic<>("scan.event.scan-ended.v1", ScanEnded.class);
@@ -43,6 +49,31 @@ public final class ScanContract {
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "scan.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+
+  /// Fails with UNAVAILABLE until the ages have been computed.
+  public static final RpcMethod<SubsystemStatus.GetStatus, VerificationStatus>
+      GET_VERIFICATION_STATUS =
+          new RpcMethod<>(
+                  "scan.call.get-verification-status.v1",
+                  SubsystemStatus.GetStatus.class,
+                  VerificationStatus.class)
+              .singleton();
+
+  /// How well the maximum verification ages are met. A ratio above 1 means that they are not.
+  ///
+  /// @param ageRatio the highest verification age of any bucket, relative to its maximum
+  /// @param bandwidthRatio the read rate that the maximum ages require, relative to what the
+  ///   bandwidth limit and the scan windows allow; 0 without a limit
+  public record VerificationStatus(double ageRatio, double bandwidthRatio) {}
+
+  /// A batch of checked objects.
+  ///
+  /// @param omitted objects since the previous batch that did not fit into the event buffer
+  public record ObjectsDiscovered(List<DescribedObject> objects, long omitted) {
+    public ObjectsDiscovered {
+      objects = List.copyOf(objects);
+    }
+  }
 
   public record IssueFound(String scanId, Issue issue) {}
 
@@ -84,6 +115,7 @@ public final class ScanContract {
 
   /// State and progress of a scan.
   ///
+  /// @param reason why the scan failed, or what it is waiting for
   /// @param unreachableOrigins origins that hold shards the scan could not verify
   public record ScanStatus(
       String scanId,

@@ -305,7 +305,7 @@ final class HealScheduler {
       claimAgain = true;
       return;
     }
-    int freeSlots = freeWorkerSlots(currentPolicies.heal());
+    int freeSlots = freeWorkerSlots(currentPolicies);
     // While all batch slots are busy, allow one single repair so that urgent tasks do not wait.
     boolean canStartBatch = activeBatches < MAX_CONCURRENT_BATCHES;
     if (freeSlots <= 0
@@ -321,7 +321,7 @@ final class HealScheduler {
             owner.sessionId(),
             canStartBatch
                 ? freeSlots
-                    + prefetchPolicy.prefetchCount(workerLimit(currentPolicies.heal()), env.nanos())
+                    + prefetchPolicy.prefetchCount(workerLimit(currentPolicies), env.nanos())
                 : 1,
             LEASE_MILLIS,
             !currentPolicies.heal().autoHealEnabled(),
@@ -400,12 +400,12 @@ final class HealScheduler {
   }
 
   /// A batch occupies one worker slot.
-  private int freeWorkerSlots(HealPolicy policy) {
-    return workerLimit(policy) - activeSingleRepairs() - activeBatches;
+  private int freeWorkerSlots(Policies currentPolicies) {
+    return workerLimit(currentPolicies) - activeSingleRepairs() - activeBatches;
   }
 
-  private int workerLimit(HealPolicy policy) {
-    int limit = Math.min(policy.maxWorkers(), policy.maxConcurrentHeals());
+  private int workerLimit(Policies currentPolicies) {
+    int limit = currentPolicies.healWorkerLimit();
     return throttle.isActive() && running.values().stream().noneMatch(SegmentRepair::isUrgent)
         ? Math.min(limit, MAX_THROTTLED_WORKERS)
         : limit;
@@ -417,9 +417,7 @@ final class HealScheduler {
 
   private void startBacklog() {
     var currentPolicies = policies;
-    while (currentPolicies != null
-        && !backlog.isEmpty()
-        && freeWorkerSlots(currentPolicies.heal()) > 0) {
+    while (currentPolicies != null && !backlog.isEmpty() && freeWorkerSlots(currentPolicies) > 0) {
       var repair = backlog.remove();
       prefetchPolicy.recordStart(env.nanos());
       repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));

@@ -11,6 +11,7 @@ import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
+import io.kintsugi.contract.ScanContract.VerificationStatus;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -87,6 +88,7 @@ final class ConditionCollector {
   /// Null until the scan history has been read.
   private @Nullable Instant lastDeepScan;
 
+  private @Nullable VerificationStatus verification;
   private double healsCompleted = Double.NaN;
   private Instant lastHealProgress = Instant.EPOCH;
 
@@ -101,6 +103,9 @@ final class ConditionCollector {
         .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
     poll(this::pollServices);
     poll(this::pollScans);
+    poll(() ->
+        request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
+            .onComplete(result -> verification = result.succeeded() ? result.result() : null));
     poll(() ->
         request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
             .onComplete(
@@ -238,6 +243,11 @@ final class ConditionCollector {
         sink.accept(
             ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
     collectHealProgress(sink);
+    if (verification != null) {
+      sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
+      sink.accept(
+          ConditionGauge.VERIFICATION_BANDWIDTH_RATIO, Map.of(), verification.bandwidthRatio());
+    }
     var durability = collector.durability();
     if (durability != null) {
       sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));

@@ -10,6 +10,8 @@ import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.StopSystem;
 import io.kintsugi.contract.PolicyContract.SystemState;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
@@ -26,6 +28,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -160,9 +163,29 @@ final class PolicyManager {
       requireVersion("scan", change.expectedVersion(), current.scan().version());
       var scan = PolicyValidator.applyChange(current.scan(), change);
       requireValid(PolicyValidator.validate(scan));
-      return save("scan", scan, current.scan().version())
+      var addedBuckets =
+          scan.maxVerificationAgeMillis().keySet().stream()
+              .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
+              .toList();
+      return SequentialFutures.forEach(addedBuckets, this::requireBucket)
+          .compose(_ -> save("scan", scan, current.scan().version()))
           .compose(_ -> applyAndPublish(new Policies(scan, current.heal(), current.system())));
     });
+  }
+
+  /// A maximum age for a misspelled bucket would never be enforced.
+  private Future<?> requireBucket(String bucket) {
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(bucket))
+        .recover(cause -> {
+          requireValid(
+              KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                  ? List.of(
+                      new PolicyValidator.Violation(
+                          "max_verification_age." + bucket, "names no erasure-coded bucket"))
+                  : List.of());
+          return Future.failedFuture(cause);
+        });
   }
 
   Future<Policies> changeHeal(ChangeHealPolicy change) {

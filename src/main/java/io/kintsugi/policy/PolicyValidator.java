@@ -10,6 +10,7 @@ import io.kintsugi.contract.PolicyContract.SystemState;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanWindows;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,6 +30,7 @@ final class PolicyValidator {
   private static final long MIN_INTERVAL_MILLIS = Duration.ofMinutes(1).toMillis();
   private static final long MAX_INTERVAL_MILLIS = Duration.ofDays(366).toMillis();
   private static final int MAX_WORKERS = 256;
+  private static final int MAX_WINDOWS = 24;
 
   /// At lower rates, concurrent verifications of packs would time out.
   private static final int MIN_THROTTLE_MBPS = 10;
@@ -62,6 +64,9 @@ final class PolicyValidator {
   }
 
   static ScanPolicy applyChange(ScanPolicy old, ChangeScanPolicy change) {
+    var maxAges = new TreeMap<>(old.maxVerificationAgeMillis());
+    maxAges.putAll(orElse(change.maxVerificationAgeMillis(), Map.of()));
+    maxAges.values().removeIf(millis -> millis == ScanPolicy.NO_MAX_AGE);
     return new ScanPolicy(
         old.version() + 1,
         orElse(change.defaultScanMode(), old.defaultScanMode()),
@@ -70,7 +75,9 @@ final class PolicyValidator {
         orElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
         orElse(change.concurrentScanners(), old.concurrentScanners()),
         orElse(change.skipSystemObjects(), old.skipSystemObjects()),
-        orElse(change.priorityBuckets(), old.priorityBuckets()));
+        orElse(change.priorityBuckets(), old.priorityBuckets()),
+        orElse(change.scanWindows(), old.scanWindows()),
+        maxAges);
   }
 
   static HealPolicy applyChange(HealPolicy old, ChangeHealPolicy change) {
@@ -182,6 +189,26 @@ final class PolicyValidator {
           "priority_buckets",
           "'" + bucket + "' is not a bucket name");
     }
+    check(
+        violations,
+        policy.scanWindows().size() <= MAX_WINDOWS,
+        "scan_windows",
+        "must have at most " + MAX_WINDOWS + " entries");
+    for (var window : policy.scanWindows()) {
+      check(
+          violations,
+          ScanWindows.isValid(window),
+          "scan_windows",
+          "'" + window + "' is not a UTC time range such as 22:00-06:00");
+    }
+    policy
+        .maxVerificationAgeMillis()
+        .forEach((bucket, millis) ->
+            check(
+                violations,
+                millis >= 1_000 && millis <= MAX_INTERVAL_MILLIS,
+                "max_verification_age." + bucket,
+                "must be from 1s to 366d, or never"));
     return violations;
   }
 

@@ -31,6 +31,14 @@ public final class AutoScanPolicy {
         ScanSpec.fullScan(ScanMode.QUICK, true, ScanSpec.Trigger.ORIGIN_REPLACED), Priority.HIGH);
   }
 
+  /// Returns a scan for this cause, or null if one is open already.
+  static @Nullable DueScan selectiveScanUnlessOpen(
+      ScanSpec.Trigger cause, Priority priority, Collection<OpenScan> openScans) {
+    return openScans.stream().anyMatch(scan -> scan.spec().cause() == cause)
+        ? null
+        : new DueScan(ScanSpec.selectiveScan(cause), priority);
+  }
+
   /// Returns the periodic scan to start, or null if none is due.
   ///
   /// @param lastEnded when the last full scan ended

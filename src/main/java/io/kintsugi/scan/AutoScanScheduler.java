@@ -3,6 +3,7 @@ package io.kintsugi.scan;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -19,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Starts automatic scans: periodically, and after an origin has been replaced.
+/// Starts automatic scans: periodically, after an origin has been replaced, and when data
+/// approaches its maximum verification age.
 final class AutoScanScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(AutoScanScheduler.class);
 
@@ -29,6 +31,7 @@ final class AutoScanScheduler {
   private @Nullable Instant lastFullScanEnded;
   private boolean starting;
   private boolean replacementScanDue;
+  private boolean verificationDue;
 
   AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator coordinator) {
     this.env = env;
@@ -41,6 +44,10 @@ final class AutoScanScheduler {
     last.incarnations().forEach(incarnations::putIfAbsent);
     origins.forEach(this::detectReplacement);
     lastFullScanEnded = last.ended();
+  }
+
+  void onVerificationDue() {
+    verificationDue = true;
   }
 
   void onFullScanEnded(Instant endedAt) {
@@ -100,6 +107,12 @@ final class AutoScanScheduler {
         replacementScanDue
             ? AutoScanPolicy.afterOriginReplaced()
             : AutoScanPolicy.periodicScanIfDue(policies.scan(), ended, now, openScans, random);
+    if (due == null && verificationDue) {
+      verificationDue = false;
+      due =
+          AutoScanPolicy.selectiveScanUnlessOpen(
+              ScanSpec.Trigger.VERIFICATION_AGE, Priority.NORMAL, openScans);
+    }
     if (due != null) {
       startScan(due);
     }
@@ -111,7 +124,9 @@ final class AutoScanScheduler {
     env.bus()
         .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
         .compose(units ->
-            coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes()))
+            due.spec().isFullScan()
+                ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes())
+                : coordinator.createScan(due.spec(), due.priority(), 0, 0))
         .onSuccess(_ ->
             replacementScanDue = replacementScanDue && cause != ScanSpec.Trigger.ORIGIN_REPLACED)
         .onFailure(failure ->

@@ -6,12 +6,14 @@ import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanStatus;
+import io.kintsugi.contract.ScanContract.VerificationStatus;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanWindows;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -23,6 +25,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.scan.plan.SegmentRangePlanner;
 import io.kintsugi.scan.plan.SmartScanPlanner;
+import io.kintsugi.scan.plan.VerificationAgePlanner;
 import io.kintsugi.scan.task.ScanBandwidthAllocator;
 import io.kintsugi.scan.task.ScanCheckpoint;
 import io.kintsugi.scan.task.ScanSpec;
@@ -62,6 +65,8 @@ final class ScanCoordinator {
   private final ScanHistory history;
   private final ScanUnitLister unitLister;
   private final AutoScanScheduler autoScheduler;
+  private final VerificationAgeMonitor ageMonitor;
+  private final DiscoveryEventBuffer discoveries;
   private final Map<String, ScanRun> runs = new LinkedHashMap<>();
   private @Nullable Policies policies;
   private @Nullable String lastError;
@@ -74,6 +79,8 @@ final class ScanCoordinator {
     history = new ScanHistory(env);
     unitLister = new ScanUnitLister(env);
     autoScheduler = new AutoScanScheduler(env, this);
+    ageMonitor = new VerificationAgeMonitor(env, autoScheduler::onVerificationDue);
+    discoveries = new DiscoveryEventBuffer(env);
     lastCheck = env.clock().instant();
   }
 
@@ -115,7 +122,17 @@ final class ScanCoordinator {
     }
     var problem =
         lastError == null ? autoScheduler.blockedReason(policies, runs.values()) : lastError;
-    return new SubsystemStatus(NAME, status, lastCheck, problem);
+    return new SubsystemStatus(
+        NAME, status, lastCheck, problem == null ? ageMonitor.overdueReason() : problem);
+  }
+
+  Future<VerificationStatus> verificationStatus() {
+    var status = policies == null ? null : ageMonitor.status(policies.scan());
+    return status == null
+        ? Future.failedFuture(
+            KintsugiException.of(
+                FailureCode.UNAVAILABLE, "Verification ages have not been measured yet"))
+        : Future.succeededFuture(status);
   }
 
   Future<ScanRun> createScan(ScanSpec spec, Priority priority, long objectsTotal, long bytesTotal) {
@@ -239,6 +256,10 @@ final class ScanCoordinator {
     for (var run : List.copyOf(runs.values())) {
       run.save().onFailure(cause -> abandon(run, cause));
     }
+    if (policies != null) {
+      ageMonitor.tick(policies.scan());
+    }
+    discoveries.flush();
     if (adoptionDue) {
       adoptOpenScans();
     }
@@ -266,7 +287,11 @@ final class ScanCoordinator {
   /// Starts as many tasks as the limits allow. Called after every state change.
   private void schedule() {
     var currentPolicies = policies;
-    if (currentPolicies == null || isStopped() || closed) {
+    if (currentPolicies == null || closed) {
+      return;
+    }
+    if (isStopped()) {
+      runs.values().forEach(run -> run.setWaitingReason("Waiting for the system to be started"));
       return;
     }
     var byPriority = new ArrayList<>(runs.values());
@@ -280,17 +305,33 @@ final class ScanCoordinator {
 
   /// Returns whether a task was started.
   private boolean startNext(ScanRun run, Policies currentPolicies) {
+    run.setWaitingReason(null);
     if (run.isPlanning()) {
       return false;
     }
     return switch (run.state()) {
       case ScanStateMachine.Waiting(var checkpoint) -> {
-        planUnits(run, checkpoint, currentPolicies);
+        if (!waitsForWindow(run, currentPolicies)) {
+          planUnits(run, checkpoint, currentPolicies);
+        }
         yield false;
       }
       case ScanStateMachine.Scanning scanning -> tryStartTask(run, scanning, currentPolicies);
       case ScanStateMachine.Paused _, ScanStateMachine.Ended _ -> false;
     };
+  }
+
+  /// Running tasks finish after a window closes. Otherwise a unit that takes longer than a window
+  /// would never be scanned.
+  private boolean waitsForWindow(ScanRun run, Policies currentPolicies) {
+    var windows = currentPolicies.scan().scanWindows();
+    if (run.priority().compareTo(Priority.HIGH) >= 0
+        || ScanWindows.isOpen(windows, env.clock().instant())) {
+      return false;
+    }
+    run.setWaitingReason("Waiting for a scan window: " + String.join(", ", windows) + " UTC");
+    run.setActive(!run.tasks().isEmpty());
+    return true;
   }
 
   private void planUnits(ScanRun run, ScanCheckpoint checkpoint, Policies currentPolicies) {
@@ -315,7 +356,14 @@ final class ScanCoordinator {
     return switch (spec.strategy()) {
       case FULL -> unitLister.plan(spec, checkpoint, currentPolicies.scan().priorityBuckets());
       case INCREMENTAL, TARGETED -> new SegmentRangePlanner(env).plan(spec, checkpoint);
-      case SMART -> new SmartScanPlanner(env).plan(spec, checkpoint);
+      case SMART ->
+          spec.cause() == ScanSpec.Trigger.VERIFICATION_AGE
+              ? new VerificationAgePlanner(env)
+                  .measure(currentPolicies.scan())
+                  .map(ages ->
+                      ScanStateMachine.startRanked(
+                          checkpoint, VerificationAgePlanner.dueUnits(ages)))
+              : new SmartScanPlanner(env).plan(spec, checkpoint);
     };
   }
 
@@ -329,8 +377,12 @@ final class ScanCoordinator {
         yield false;
       }
       case ScanStateMachine.Action.RunUnit action -> {
+        if (waitsForWindow(run, currentPolicies)) {
+          yield false;
+        }
         long bytesPerSecond = allocateBandwidth(run, scanning, currentPolicies);
         if (bytesPerSecond == ScanBandwidthAllocator.NONE) {
+          run.setWaitingReason(run.tasks().isEmpty() ? "Waiting for other scans" : null);
           yield false;
         }
         run.setState(step.nextState());
@@ -343,7 +395,7 @@ final class ScanCoordinator {
   private long allocateBandwidth(
       ScanRun run, ScanStateMachine.Scanning scanning, Policies currentPolicies) {
     int running = runs.values().stream().mapToInt(other -> other.tasks().size()).sum();
-    int freeSlots = Math.max(1, currentPolicies.scan().concurrentScanners()) - running;
+    int freeSlots = currentPolicies.scanTaskLimit() - running;
     if (freeSlots <= 0) {
       return ScanBandwidthAllocator.NONE;
     }
@@ -362,7 +414,7 @@ final class ScanCoordinator {
 
   private void runTask(ScanRun run, ScanStateMachine.Action.RunUnit action, long bytesPerSecond) {
     run.setActive(true);
-    var task = ScanTask.create(run.newTaskContext(bytesPerSecond), action);
+    var task = ScanTask.create(run.newTaskContext(bytesPerSecond, this::onObjectsChecked), action);
     run.tasks().add(task);
     task.run()
         .onComplete(outcome -> {
@@ -385,6 +437,12 @@ final class ScanCoordinator {
                   scanning, action.position(), outcome.result().counters()));
           schedule();
         });
+  }
+
+  private void onObjectsChecked(List<String> firstSegments) {
+    if (policies != null) {
+      discoveries.add(firstSegments, policies.system().eventBufferSize());
+    }
   }
 
   /// Retries transient errors indefinitely with backoff. Other errors eventually fail the scan.
@@ -433,6 +491,9 @@ final class ScanCoordinator {
     if (status == ScanState.COMPLETED && run.spec().isFullScan()) {
       autoScheduler.onFullScanEnded(env.clock().instant());
       lastError = null;
+    }
+    if (run.spec().cause() == ScanSpec.Trigger.VERIFICATION_AGE) {
+      ageMonitor.invalidate();
     }
     var event = new ScanEnded(run.scanId(), status, finalStatus.progress());
     env.bus().publish(ScanContract.SCAN_ENDED, event);

@@ -68,6 +68,7 @@ final class ScanRequestHandler {
     bus.handle(
         ScanContract.CANCEL_SCAN,
         request -> changeState(request, ScanState.CANCELLED, coordinator::cancel));
+    bus.handle(ScanContract.GET_VERIFICATION_STATUS, _ -> coordinator.verificationStatus());
     bus.handle(ScanContract.STATUS, _ -> Future.succeededFuture(coordinator.subsystemStatus()));
   }
 

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,6 +53,7 @@ final class ScanRun {
   private boolean dirty;
   private boolean planning;
   private int failures;
+  private @Nullable String waitingReason;
   private @Nullable Future<Void> saving;
 
   ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec spec, ScanStateMachine state) {
@@ -125,8 +127,9 @@ final class ScanRun {
         .log("{}: {}", event, failure.text());
   }
 
-  ScanTaskContext newTaskContext(long shareBytesPerSecond) {
-    return new ScanTaskContext(env, scanId, spec, shareBytesPerSecond, watermark, this::addIssues);
+  ScanTaskContext newTaskContext(long shareBytesPerSecond, Consumer<List<String>> objectSink) {
+    return new ScanTaskContext(
+        env, scanId, spec, shareBytesPerSecond, watermark, this::addIssues, objectSink);
   }
 
   ScanSpec spec() {
@@ -155,6 +158,10 @@ final class ScanRun {
 
   void setPlanning(boolean value) {
     planning = value;
+  }
+
+  void setWaitingReason(@Nullable String reason) {
+    waitingReason = reason;
   }
 
   void setFailures(int value) {
@@ -220,7 +227,9 @@ final class ScanRun {
             status == ScanState.COMPLETED),
         created,
         null,
-        checkpoint.reason(),
+        state instanceof ScanStateMachine.Ended || status == ScanState.PAUSED
+            ? checkpoint.reason()
+            : waitingReason,
         counters.unreachableOrigins());
   }
 

@@ -32,6 +32,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests lease renewal, prefetching and throttling in simulated time.
 class HealSchedulerTimingTest {
@@ -277,5 +279,24 @@ class HealSchedulerTimingTest {
 
     assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.INTERRUPTED);
     assertThat(result.reason()).isEqualTo("no worker became available");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"3, 8, 100", "8, 3, 100", "8, 8, 4"})
+  @DisplayName(
+      "A9: max_concurrent_heals, max_workers and max_concurrent_operations each limit heals")
+  void obeysEachConcurrencyLimit(int maxHeals, int maxWorkers, int maxOperations) throws Exception {
+    services.policy.heal =
+        new HealPolicy(1, maxHeals, 300_000, true, true, Map.of(), maxWorkers, 100);
+    services.policy.maxConcurrentOperations = maxOperations;
+    for (int i = 1; i <= 6; i++) {
+      services.origins.disk("disk-b").hangOnRead.add(storeDamaged(i, HealMode.BACKGROUND).name(1));
+    }
+    await(vertx.deployVerticle(verticle));
+    for (int step = 0; step < MAX_STEPS && advance(Duration.ZERO) == 0; step++) {
+      services.catalog.healResults.poll(5, MILLISECONDS);
+    }
+    assertThat(services.catalog.healResults.poll(200, MILLISECONDS)).isNull();
+    assertThat(advance(Duration.ZERO)).as("running heals").isEqualTo(3);
   }
 }

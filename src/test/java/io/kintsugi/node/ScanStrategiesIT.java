@@ -6,13 +6,21 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.CliResult;
 import java.io.RandomAccessFile;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalTime;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
@@ -25,15 +33,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Runs the strategies other than Full against one node. Healing is off, so damage stays.
 class ScanStrategiesIT {
   private static final String BUCKET = "photos";
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final int FILE_BYTES = 300_000;
 
   @TempDir private static Path data;
+  @TempDir private static Path config;
   private static RunningNode node;
   private static Instant cutoff = Instant.EPOCH;
 
   @BeforeAll
   static void storeAndDamageObjects() throws Exception {
-    node = RunningNode.start(data);
+    node = RunningNode.start(data, "--verticles", AlertsIT.writeFastVerticles(config).toString());
     node.rest().put("/admin/policy/heal", "{\"auto_heal_enabled\":false}");
     try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
@@ -204,9 +214,120 @@ class ScanStrategiesIT {
         .containsExactlyInAnyOrder("old/missing", "old/rotten", "new/rotten");
   }
 
+  @Test
+  @DisplayName("G5: a maximum age alerts outside the scan window and is restored inside it")
+  void keepsMaximumVerificationAge() throws Exception {
+    int hour = LocalTime.now(ZoneOffset.UTC).getHour();
+    var window = "%02d:00-%02d:00".formatted((hour + 2) % 24, (hour + 3) % 24);
+    setPolicy(
+        "'scan_windows':['"
+            + window
+            + "'],'bandwidth_limit_mbps':1,'max_verification_age':{'photos':'2s'}");
+    try {
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(
+                      node.rest()
+                          .get("/api/v1/monitoring/alerts?state=firing")
+                          .findValuesAsText("rule"))
+                  .contains("VerificationAgeExceeded", "VerificationBandwidthTooLow"));
+      assertThat(node.rest().get("/status/health").toString()).contains("age exceeded in photos");
+      var waiting =
+          await()
+              .atMost(TIMEOUT)
+              .until(
+                  () -> node.rest().get("/admin/scan").at("/scans/0"),
+                  scan -> scan.path("reason").asText().contains(window));
+      var id = waiting.path("scan_id").asText();
+      var urgent =
+          node.rest()
+              .post(
+                  "/admin/scan/start",
+                  json("{'strategy':{'type':'Full','mode':'Quick'},'priority':'High'}"));
+      assertThat(objects(node.rest().awaitScan(urgent.path("scan_id").asText()))).isEqualTo(8);
+      assertThat(node.rest().scan(id).path("status").asText()).isEqualTo("Started");
+
+      var opened = Instant.now().minusSeconds(2);
+      setPolicy("'scan_windows':[],'bandwidth_limit_mbps':0");
+      var scan = node.rest().awaitScan(id);
+      assertThat(objects(scan)).isEqualTo(8);
+      assertFound(scan, "Deep", "old/", "new/");
+      assertThat(
+              Instant.parse(
+                  node.rest().get("/api/v1/durability").findValue("oldest_verified").asText()))
+          .isAfter(opened);
+    } finally {
+      setPolicy(
+          "'scan_windows':[],'bandwidth_limit_mbps':0,'max_verification_age':{'photos':'never'}");
+    }
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(node.rest().text("/metrics/prometheus"))
+                .containsPattern("kintsugi_verification_age_ratio 0(\\.0)?\n"));
+    node.rest().get("/admin/scan").findValuesAsText("scan_id").forEach(node.rest()::awaitScan);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          scan_windows                | 'scan_windows':['night']
+          max_verification_age.photos | 'max_verification_age':{'photos':'0s'}
+          max_verification_age.absent | 'max_verification_age':{'absent':'7d'}
+          """)
+  void rejectsBadPolicy(String field, String change) throws Exception {
+    assertThat(node.rest().expectError("PUT", "/admin/policy/scan", json("{" + change + "}"), 400))
+        .contains(field);
+  }
+
+  @Test
+  @DisplayName("A10: clients receive the objects that a scan discovers")
+  void publishesDiscoveredObjects() throws Exception {
+    var received = new AtomicReference<>("");
+    var listener =
+        new WebSocket.Listener() {
+          @Override
+          public @Nullable CompletionStage<?> onText(
+              WebSocket socket, CharSequence text, boolean last) {
+            received.updateAndGet(before -> before + text);
+            socket.request(1);
+            return null;
+          }
+        };
+    try (var client = HttpClient.newHttpClient()) {
+      var socket =
+          client
+              .newWebSocketBuilder()
+              .buildAsync(
+                  URI.create(node.httpUrl().replace("http", "ws") + "/api/v1/monitoring/events"),
+                  listener)
+              .get();
+      try {
+        scan("'type':'Full','mode':'Normal'");
+        await()
+            .atMost(TIMEOUT)
+            .untilAsserted(() ->
+                assertThat(received.get())
+                    .contains(
+                        "objects_discovered",
+                        "old/intact",
+                        "new/small",
+                        "issue_found",
+                        "scan_ended"));
+      } finally {
+        socket.abort();
+        client.shutdownNow();
+      }
+    }
+  }
+
   private static void pauseHalfway(String id) throws Exception {
     await()
-        .atMost(Duration.ofSeconds(60))
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(20))
         .until(() -> node.rest().scan(id).at("/progress/physical_bytes").asLong() > 0);
     assertThat(node.rest().post("/admin/scan/" + id + "/pause", "{}").path("status").asText())

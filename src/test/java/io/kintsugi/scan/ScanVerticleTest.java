@@ -15,6 +15,9 @@ import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObjects;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
@@ -38,8 +41,10 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
@@ -51,6 +56,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /// Tests the scan service against a fake catalog and fake origins that hold real shards (A3, A7,
@@ -561,6 +567,74 @@ class ScanVerticleTest {
     assertThat(next(ended).scanId()).isEqualTo(id);
     assertThat(services.catalog.failingScanLookups.get()).isNotPositive();
     assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).complete()).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, 100, 2", "4, 11, 3", "4, 2, 1"})
+  @DisplayName("A9: concurrent_scanners and max_concurrent_operations each limit scan tasks")
+  void obeysEachConcurrencyLimit(int scanners, int maxOperations, int expectedTasks)
+      throws Exception {
+    services.policy.scan =
+        new ScanPolicy(
+            1,
+            ScanMode.NORMAL,
+            Duration.ofDays(100_000).toMillis(),
+            0,
+            0,
+            scanners,
+            true,
+            List.of());
+    services.policy.maxConcurrentOperations = maxOperations;
+    for (int i = 0; i < 5; i++) {
+      services.origins.hangingUnits.put(store("photos", 1 + 256 * i).partition(), true);
+    }
+    deploy();
+    start(ScanMode.DEEP, Priority.NORMAL);
+    var partitions = new HashSet<String>();
+    while (partitions.size() < expectedTasks) {
+      partitions.add(next(checks).request().partition());
+    }
+    assertThat(ended.poll(300, MILLISECONDS)).isNull();
+    assertThat(checks).allMatch(check -> partitions.contains(check.request().partition()));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"QUICK, true, 1", "NORMAL, false, 2"})
+  @DisplayName("A8: periodic scans follow default_scan_mode and skip_system_objects")
+  void periodicScanFollowsPolicy(ScanMode mode, boolean skipSystem, long objects) throws Exception {
+    store("photos", 1);
+    store(".system", 2);
+    services.policy.scan =
+        new ScanPolicy(1, mode, Duration.ofHours(12).toMillis(), 0, 0, 4, skipSystem, List.of());
+    deploy();
+    var status = call(ScanContract.GET_SCAN, new ScanId(next(ended).scanId()));
+    assertThat(status.mode()).isEqualTo(mode);
+    assertThat(status.progress().objectsScanned()).isEqualTo(objects);
+  }
+
+  @Test
+  @DisplayName("A10: event_buffer_size bounds discovery events, and the excess is counted")
+  void countsObjectsThatExceedTheEventBuffer() throws Exception {
+    services.policy.eventBufferSize = 3;
+    for (int i = 1; i <= 5; i++) {
+      store("photos", i);
+    }
+    var batches = new LinkedBlockingQueue<ScanContract.ObjectsDiscovered>();
+    var bus = services.env().bus();
+    bus.subscribe(ScanContract.OBJECTS_DISCOVERED, batches::add);
+    bus.handle(
+        CatalogScanSelectionContract.DESCRIBE_OBJECTS,
+        request ->
+            Future.succeededFuture(
+                new DescribedObjects(
+                    request.writeIds().stream()
+                        .map(id -> new DescribedObject("photos", id, id, 1, "", Instant.EPOCH))
+                        .toList())));
+    deploy();
+    scan(ScanMode.QUICK);
+    var batch = next(batches);
+    assertThat(batch.objects()).hasSize(3);
+    assertThat(batch.omitted()).isEqualTo(2);
   }
 
   private void publishChanges(

@@ -22,9 +22,15 @@ public final class FakePolicyService {
   public volatile HealPolicy heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
   public volatile RunState status = RunState.RUNNING;
 
+  public volatile int eventBufferSize = 1000;
+  public volatile int maxConcurrentOperations = 100;
+
   public Policies policies() {
     return new Policies(
-        scan, heal, new SystemState(1, "system-1", status, Instant.EPOCH, 1000, 100));
+        scan,
+        heal,
+        new SystemState(
+            1, "system-1", status, Instant.EPOCH, eventBufferSize, maxConcurrentOperations));
   }
 
   public void register(RuntimeEnvironment env) {

@@ -4,6 +4,9 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribeObjects;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObjects;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.RecordSegmentsVerified;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentIds;
@@ -115,6 +118,13 @@ public final class SegmentRangeRepository {
            FOR NO KEY UPDATE SKIP LOCKED))
       """;
 
+  private static final String DESCRIBE =
+      """
+      SELECT b.name, v.key, v.version_id, v.null_version, v.size_bytes, v.etag, v.created
+        FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
+       WHERE s.write_id = ANY($1::uuid[])
+      """;
+
   private record ChangePosition(OffsetDateTime created, UUID writeId) {
     static ChangePosition parse(SegmentSource source, String position) {
       if (position.isEmpty()) {
@@ -208,5 +218,23 @@ public final class SegmentRangeRepository {
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
     return db.query(RECORD_VERIFIED, ids, request.at().atOffset(ZoneOffset.UTC))
         .map(_ -> new EmptyResponse());
+  }
+
+  public Future<DescribedObjects> describe(DescribeObjects request) {
+    CatalogErrors.requireAtMost(IDS_PER_PAGE, request.writeIds(), "segments");
+    var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
+    return db.query(DESCRIBE, (Object) ids)
+        .map(rows ->
+            new DescribedObjects(
+                SqlRows.map(
+                    rows,
+                    row ->
+                        new DescribedObject(
+                            row.getString(0),
+                            row.getString(1),
+                            row.getBoolean(3) ? "null" : SqlIds.hex(row.getUUID(2)),
+                            row.getLong(4),
+                            row.getString(5),
+                            row.getOffsetDateTime(6).toInstant()))));
   }
 }

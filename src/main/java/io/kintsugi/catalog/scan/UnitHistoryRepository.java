@@ -5,14 +5,18 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DueUnit;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetVerificationAge;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistories;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistory;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.VerificationAge;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +72,29 @@ public final class UnitHistoryRepository {
           ) x GROUP BY unit
           """;
 
+  /// Returns the totals in every row, and a row without a unit if none is due.
+  private static final String VERIFICATION_AGE =
+      "WITH unit AS MATERIALIZED (SELECT l.origin_id, "
+          + UNIT
+          + """
+           AS name, min(greatest(s.created, s.verified, c.at, pc.at)) AS verified,
+                 sum(l.length) AS bytes
+            FROM segment s JOIN version v ON v.version_id = s.owner_id
+            JOIN location l USING (write_id)
+            JOIN origin o ON o.origin_id = l.origin_id AND o.incarnation = l.origin_incarnation
+            LEFT JOIN coverage c ON c.partition_id = s.partition_id AND c.origin_id = l.origin_id
+                                AND l.container IS NULL AND c.depth = 'deep'
+            LEFT JOIN pack_coverage pc ON pc.origin_id = l.origin_id AND pc.pack = l.container
+                                      AND pc.depth = 'deep'
+           WHERE s.live AND l.state = 'landed' AND o.state = 'ready'
+             AND v.bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)
+           GROUP BY 1, 2)
+          SELECT total.*, origin_id, name, verified
+            FROM (SELECT min(verified) AS oldest, coalesce(sum(bytes), 0)::bigint FROM unit) total
+            LEFT JOIN unit ON verified < $2 AND origin_id = ANY($3::text[])
+           ORDER BY verified LIMIT 5000
+          """;
+
   private final Database db;
 
   public UnitHistoryRepository(Database db) {
@@ -105,6 +132,25 @@ public final class UnitHistoryRepository {
                     row ->
                         new UnitHistory(
                             row.getString(0), instant(row, 1), instant(row, 2), row.getLong(3)))));
+  }
+
+  public Future<VerificationAge> getVerificationAge(GetVerificationAge request) {
+    return db.query(
+            VERIFICATION_AGE,
+            request.bucket(),
+            request.dueBefore().atOffset(ZoneOffset.UTC),
+            request.originIds().toArray(String[]::new))
+        .map(rows -> {
+          var totals = rows.iterator().next();
+          var due =
+              rows.stream()
+                  .filter(row -> row.getString(2) != null)
+                  .map(row ->
+                      new DueUnit(
+                          row.getString(2), row.getString(3), row.getOffsetDateTime(4).toInstant()))
+                  .toList();
+          return new VerificationAge(instant(totals, 0), totals.getLong(1), due);
+        });
   }
 
   private static @Nullable Instant instant(Row row, int column) {

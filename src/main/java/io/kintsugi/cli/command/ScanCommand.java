@@ -204,6 +204,9 @@ public final class ScanCommand extends Subcommand {
         progress.path("issues_detected").asLong(),
         progress.path("elapsed_time").asText("-"),
         progress.path("estimated_remaining").asText("-"));
+    if (scan.hasNonNull("reason")) {
+      out.println("  " + scan.path("reason").asText());
+    }
     if (scan.hasNonNull("warning")) {
       out.println("  INCOMPLETE: " + scan.path("warning").asText());
     }

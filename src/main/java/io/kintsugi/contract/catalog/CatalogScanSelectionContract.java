@@ -25,6 +25,16 @@ public final class CatalogScanSelectionContract {
       new RpcMethod<>(
           "catalog.call.get-unit-history.v1", GetUnitHistory.class, UnitHistories.class, 60_000);
 
+  public static final RpcMethod<GetVerificationAge, VerificationAge> GET_VERIFICATION_AGE =
+      new RpcMethod<>(
+          "catalog.call.get-verification-age.v1",
+          GetVerificationAge.class,
+          VerificationAge.class,
+          600_000);
+  public static final RpcMethod<DescribeObjects, DescribedObjects> DESCRIBE_OBJECTS =
+      new RpcMethod<>(
+          "catalog.call.describe-objects.v1", DescribeObjects.class, DescribedObjects.class);
+
   /// A sequence of segments: those of `target` by key, or else those written since `since` by time.
   public record SegmentSource(@Nullable Instant since, @Nullable ScanTarget target) {}
 
@@ -78,6 +88,45 @@ public final class CatalogScanSelectionContract {
   public record UnitHistories(List<UnitHistory> units) {
     public UnitHistories {
       units = List.copyOf(units);
+    }
+  }
+
+  /// Finds the data of a bucket that was neither written nor read in full since `dueBefore`.
+  ///
+  /// @param originIds the origins whose due units to list
+  public record GetVerificationAge(String bucket, Instant dueBefore, List<String> originIds) {
+    public GetVerificationAge {
+      originIds = List.copyOf(originIds);
+    }
+  }
+
+  /// The verification age of a bucket.
+  ///
+  /// @param oldest the earliest time at which a shard was last written or read in full; null if the
+  ///   bucket is empty or unknown
+  /// @param storedBytes the size of all its shards
+  /// @param due up to 5,000 units, oldest first
+  public record VerificationAge(@Nullable Instant oldest, long storedBytes, List<DueUnit> due) {
+    public VerificationAge {
+      due = List.copyOf(due);
+    }
+  }
+
+  public record DueUnit(String originId, String unit, Instant verified) {}
+
+  /// Looks up the object versions that own these segments.
+  public record DescribeObjects(List<String> writeIds) {
+    public DescribeObjects {
+      writeIds = List.copyOf(writeIds);
+    }
+  }
+
+  public record DescribedObject(
+      String bucket, String key, String versionId, long sizeBytes, String etag, Instant created) {}
+
+  public record DescribedObjects(List<DescribedObject> objects) {
+    public DescribedObjects {
+      objects = List.copyOf(objects);
     }
   }
 

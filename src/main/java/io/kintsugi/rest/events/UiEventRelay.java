@@ -31,6 +31,8 @@ import java.util.function.Function;
 /// Translates internal topics to public events. Every field is copied by name, so that a new field
 /// of an internal record does not become public by accident.
 final class UiEventRelay {
+  private static final int MAX_NAMED_OBJECTS = 10;
+
   private final MessageBus bus;
   private final UiEventPublisher publisher;
 
@@ -59,6 +61,8 @@ final class UiEventRelay {
 
   private void relayTaskEvents() {
     relayLimited(ScanContract.ISSUE_FOUND, TASK, "issue_found", UiEventRelay::issue);
+    relayLimited(
+        ScanContract.OBJECTS_DISCOVERED, TASK, "objects_discovered", UiEventRelay::discovered);
     relayLimited(HealContract.HEAL_ENDED, TASK, "heal_ended", UiEventRelay::heal);
     relay(
         ScanContract.SCAN_ENDED,
@@ -114,6 +118,27 @@ final class UiEventRelay {
         .put("bucket", issue.bucket())
         .put("object", issue.object())
         .put("description", issue.description());
+  }
+
+  /// Names only the first few objects, because a client that falls behind is disconnected.
+  private static JsonObject discovered(ScanContract.ObjectsDiscovered batch) {
+    var objects = new JsonArray();
+    batch.objects().stream()
+        .limit(MAX_NAMED_OBJECTS)
+        .forEach(object ->
+            objects.add(
+                JsonObject.of(
+                    "bucket",
+                    object.bucket(),
+                    "object",
+                    object.key(),
+                    "version_id",
+                    object.versionId(),
+                    "size",
+                    object.sizeBytes(),
+                    "etag",
+                    object.etag())));
+    return JsonObject.of("count", batch.objects().size() + batch.omitted(), "objects", objects);
   }
 
   private static JsonObject heal(HealEnded heal) {

@@ -41,7 +41,23 @@ final class ProtoJsonMapper {
               .formatted(message.getDescriptorForType().getName(), unknown.iterator().next()));
     }
     var json = new JsonObject();
-    message.getAllFields().forEach((field, value) -> json.put(field.getName(), toJsonValue(value)));
+    message
+        .getAllFields()
+        .forEach((field, value) ->
+            json.put(
+                field.getName(),
+                field.isMapField() ? toJsonMap((List<?>) value) : toJsonValue(value)));
+    return json;
+  }
+
+  private static JsonObject toJsonMap(List<?> entries) {
+    var json = new JsonObject();
+    for (var item : entries) {
+      var entry = (Message) item;
+      var fields = entry.getDescriptorForType().getFields();
+      json.put(
+          entry.getField(fields.get(0)).toString(), toJsonValue(entry.getField(fields.get(1))));
+    }
     return json;
   }
 

@@ -32,6 +32,7 @@ public final class PolicyResource {
       List.of("critical_buckets", "important_buckets", "standard_buckets");
   private static final long MILLIS_PER_SECOND = 1_000;
   private static final String REBUILD_AFTER = "rebuild_after";
+  private static final String MAX_VERIFICATION_AGE = "max_verification_age";
   private static final String NEVER = "never";
 
   private final RuntimeEnvironment env;
@@ -69,7 +70,25 @@ public final class PolicyResource {
         body.longValue("bandwidth_limit_mbps"),
         body.intValue("concurrent_scanners"),
         body.flag("skip_system_objects"),
-        body.texts("priority_buckets"));
+        body.texts("priority_buckets"),
+        body.texts("scan_windows"),
+        readMaxAges(body));
+  }
+
+  private static @Nullable Map<String, Long> readMaxAges(JsonFieldReader body) {
+    var texts = body.textMap(MAX_VERIFICATION_AGE);
+    var reader = body.object(MAX_VERIFICATION_AGE);
+    if (texts == null || reader == null) {
+      return null;
+    }
+    var ages = new TreeMap<String, Long>();
+    for (var bucket : texts.keySet()) {
+      var millis = reader.durationMillis(bucket, NEVER, ScanPolicy.NO_MAX_AGE);
+      if (millis != null) {
+        ages.put(bucket, millis);
+      }
+    }
+    return ages;
   }
 
   private Future<RestResponse> putHeal(RestRequest httpRequest) {
@@ -152,7 +171,12 @@ public final class PolicyResource {
             .put("bandwidth_limit_mbps", policy.bandwidthLimitMbps())
             .put("concurrent_scanners", policy.concurrentScanners())
             .put("skip_system_objects", policy.skipSystemObjects())
-            .put("priority_buckets", new JsonArray(List.copyOf(policy.priorityBuckets())));
+            .put("priority_buckets", new JsonArray(List.copyOf(policy.priorityBuckets())))
+            .put("scan_windows", new JsonArray(policy.scanWindows()));
+    var maxAges = new JsonObject();
+    new TreeMap<>(policy.maxVerificationAgeMillis())
+        .forEach((bucket, millis) -> maxAges.put(bucket, DurationFormat.formatExact(millis)));
+    body.put(MAX_VERIFICATION_AGE, maxAges);
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
   }
 

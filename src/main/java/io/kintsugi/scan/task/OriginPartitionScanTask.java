@@ -115,6 +115,7 @@ final class OriginPartitionScanTask implements ScanTask {
             0,
             unreachable,
             unreachable == 0 ? List.of() : List.of(unit.originId()));
+    context.publishDiscovered(objects);
     boolean covered = findings.trusted() && unreachable == 0;
     return context
         .recordVerifyStats(corruption)

@@ -210,7 +210,10 @@ final class PackPageScanner {
   }
 
   private void count(List<RecordRow> rows, Map<String, ShardFinding> findings) {
-    long objects = rows.stream().filter(RecordRow::firstOfObject).count();
+    var firstSegments =
+        rows.stream().filter(RecordRow::firstOfObject).map(RecordRow::writeId).toList();
+    context.objectSink().accept(firstSegments);
+    long objects = firstSegments.size();
     long bytes = rows.stream().mapToLong(RecordRow::segmentBytes).sum();
     long unreachable =
         rows.stream()

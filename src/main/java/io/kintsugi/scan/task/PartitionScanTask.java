@@ -356,6 +356,11 @@ final class PartitionScanTask implements ScanTask {
       }
     }
     issues.addAll(orphans);
+    context.publishDiscovered(
+        assessments.stream()
+            .map(SegmentAssessment::row)
+            .filter(row -> countsAsObject(row) && inScope.contains(row.segment().writeId()))
+            .toList());
     context.publish(issues);
     long physicalBytes =
         verifyClient.readBytes()

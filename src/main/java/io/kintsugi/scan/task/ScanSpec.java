@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// The scope and mode of a scan. Stored as JSON in the catalog.
 ///
 /// @param buckets the buckets to scan, or empty for all
-/// @param selection null for a full scan
+/// @param selection null for full and automatic scans
 @Pure
 public record ScanSpec(
     ScanStrategy strategy,
@@ -33,7 +33,9 @@ public record ScanSpec(
     @JsonProperty("interval")
     INTERVAL,
     @JsonProperty("replace")
-    ORIGIN_REPLACED
+    ORIGIN_REPLACED,
+    @JsonProperty("verification_age")
+    VERIFICATION_AGE
   }
 
   public ScanSpec {
@@ -43,6 +45,11 @@ public record ScanSpec(
   public static ScanSpec fullScan(ScanMode mode, boolean includeSystemObjects, Trigger cause) {
     return new ScanSpec(
         ScanStrategy.FULL, mode, List.of(), includeSystemObjects, null, cause, null);
+  }
+
+  /// Returns a deep scan whose units are chosen according to its cause instead of sampled.
+  public static ScanSpec selectiveScan(Trigger cause) {
+    return new ScanSpec(ScanStrategy.SMART, ScanMode.DEEP, List.of(), true, null, cause, null);
   }
 
   public ScanSelection parameters() {

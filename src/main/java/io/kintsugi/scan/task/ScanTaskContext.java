@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -32,13 +33,15 @@ import java.util.function.Consumer;
 /// @param shareBytesPerSecond the task's read limit, or 0 for none
 /// @param watermark supplies the time up to which the task records coverage
 /// @param issueSink receives issues while a long task is still running
+/// @param objectSink receives the write id of the first segment of each checked object
 public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
     ScanSpec spec,
     long shareBytesPerSecond,
     CommitWatermarkCache watermark,
-    Consumer<List<Issue>> issueSink) {
+    Consumer<List<Issue>> issueSink,
+    Consumer<List<String>> objectSink) {
   private static final int DAMAGES_PER_REPORT = 500;
 
   VerifyDepth depth() {
@@ -101,6 +104,10 @@ public record ScanTaskContext(
         : env.bus()
             .request(CatalogGcContract.RECORD_VERIFY_STATS, new RecordVerifyStats(stats))
             .mapEmpty();
+  }
+
+  void publishDiscovered(List<SegmentRow> firstSegments) {
+    objectSink.accept(firstSegments.stream().map(row -> row.segment().writeId()).toList());
   }
 
   void publish(List<Issue> issues) {

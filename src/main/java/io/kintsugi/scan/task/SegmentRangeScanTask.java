@@ -123,6 +123,7 @@ final class SegmentRangeScanTask implements ScanTask {
         rows.stream()
             .filter(row -> row.versionId() != null && row.segment().ordinal() == 0)
             .toList();
+    context.publishDiscovered(objects);
     long bytes = rows.stream().mapToLong(row -> row.segment().sizeBytes()).sum();
     var unreachable =
         segments.stream().flatMap(segment -> segment.inconclusiveOrigins().stream()).toList();

@@ -240,6 +240,11 @@ class GrpcVerticleTest {
     assertThat(change.priorityBuckets()).isEmpty();
     assertThat(change.concurrentScanners()).isNull();
 
+    client
+        .call("PutScanPolicy", "{\"max_verification_age\": {\"photos\": \"1s\"}}", admin)
+        .result();
+    assertThat(stubs.lastRequest(PolicyContract.CHANGE_SCAN_POLICY).maxVerificationAgeMillis())
+        .containsEntry("photos", 1_000L);
     client.call("PutScanPolicy", "{\"priority_buckets\": [\"a\"]}", admin).result();
     assertThat(stubs.lastRequest(PolicyContract.CHANGE_SCAN_POLICY).priorityBuckets())
         .containsExactly("a");

@@ -9,7 +9,7 @@ const BUCKET_CLASSES = ['critical_buckets', 'important_buckets', 'standard_bucke
 /** Saves with If-Match, so that a concurrent change is reported instead of overwritten. */
 function PolicyCard({ title, path, toBody, fields }) {
   const save = (policy) => async (values) => {
-    await request('PUT', path, toBody(values), { 'If-Match': `"${policy.version}"` });
+    await request('PUT', path, toBody(values, policy), { 'If-Match': `"${policy.version}"` });
     toast(`${title} saved`);
   };
   return html`
@@ -28,6 +28,8 @@ const scanFields = (policy) => html`
   <${Field} half name="concurrent_scanners" label="Concurrent scanners" type="number" min="1" required value=${policy.concurrent_scanners} />
   <${Field} name="bandwidth_limit_mbps" label="Bandwidth limit (MB/s)" type="number" min="0" step="any" value=${policy.bandwidth_limit_mbps} help="0 is unlimited." />
   <${Field} name="priority_buckets" label="Buckets to scan first" value=${policy.priority_buckets.join(', ')} help="Separate names with commas." />
+  <${Field} name="scan_windows" label="Scan windows (UTC)" value=${policy.scan_windows.join(', ')} placeholder="Any time" help="For example 22:00-06:00. Scans of High priority ignore them." />
+  <${Field} name="max_verification_age" label="Maximum verification age" value=${Object.entries(policy.max_verification_age).map((entry) => entry.join('=')).join(', ')} help="For example photos=30d. Separate buckets with commas." />
   <${Field} name="skip_system_objects" label="Skip system objects" type="checkbox" value=${policy.skip_system_objects} />`;
 
 const healFields = (policy) => html`
@@ -39,6 +41,20 @@ const healFields = (policy) => html`
     <${Field} half name=${name} label="Priority of ${format.words(name).toLowerCase()}" options=${PRIORITIES} value=${policy.priority_mapping[name]} />`)}
   <${Field} name="auto_heal_enabled" label="Heal damage automatically" type="checkbox" value=${policy.auto_heal_enabled} />
   <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />`;
+
+function scanBody(values, policy) {
+  const ages = Object.fromEntries(Object.keys(policy.max_verification_age).map((bucket) => [bucket, 'never']));
+  for (const entry of format.list(values.max_verification_age)) {
+    const [bucket, age = ''] = entry.split('=');
+    ages[bucket.trim()] = age.trim();
+  }
+  return {
+    ...values,
+    priority_buckets: format.list(values.priority_buckets),
+    scan_windows: format.list(values.scan_windows),
+    max_verification_age: ages,
+  };
+}
 
 function healBody(values) {
   const body = { ...values, priority_mapping: {} };
@@ -53,6 +69,6 @@ export const PoliciesPage = () => html`
   <${PageHeader} title="Policies" subtitle="Changes apply immediately on every node" />
   <div class="columns even">
     <${PolicyCard} title="Scan policy" path="/admin/policy/scan" fields=${scanFields}
-      toBody=${(values) => ({ ...values, priority_buckets: format.list(values.priority_buckets) })} />
+      toBody=${scanBody} />
     <${PolicyCard} title="Heal policy" path="/admin/policy/heal" fields=${healFields} toBody=${healBody} />
   </div>`;
