@@ -22,7 +22,6 @@ final class HazelcastConfigFactory {
   private static final Map<String, String> PROPERTIES =
       Map.ofEntries(
           Map.entry("hazelcast.phone.home.enabled", "false"),
-          Map.entry("hazelcast.logging.type", "slf4j"),
           Map.entry("hazelcast.health.monitoring.level", "OFF"),
           Map.entry("hazelcast.socket.bind.any", "false"),
           Map.entry("hazelcast.socket.client.bind", "false"),
@@ -43,6 +42,8 @@ final class HazelcastConfigFactory {
   private HazelcastConfigFactory() {}
 
   static Config create(ClusterConfig cluster) {
+    // Hazelcast logs before it reads its configuration.
+    System.setProperty("hazelcast.logging.type", "slf4j");
     var config = new Config().setClusterName("kintsugi");
     PROPERTIES.forEach(config::setProperty);
     config.getMetricsConfig().setEnabled(false);
