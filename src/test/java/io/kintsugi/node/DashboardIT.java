@@ -317,6 +317,10 @@ class DashboardIT {
   @Order(LAST - 1)
   void reconnectsAfterRestart() throws Exception {
     open("");
+    browser
+        .driver()
+        .executeAsyncScript(
+            "new SockJS('/eventbus', null, {transports: 'xhr-streaming'}).onopen = () => arguments[0]()");
     assertThat(node.terminate())
         .as("event clients must not delay a shutdown")
         .isLessThan(Duration.ofSeconds(20));

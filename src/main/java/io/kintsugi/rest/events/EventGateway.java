@@ -1,5 +1,6 @@
 package io.kintsugi.rest.events;
 
+import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -36,6 +37,7 @@ public final class EventGateway {
   private final int maxClients;
   private final WebSocketEventEndpoint webSockets;
   private final SockJsEventBridge bridge;
+  private boolean stopping;
 
   public EventGateway(
       Vertx vertx, RuntimeEnvironment env, TokenAuthenticator authenticator, JsonObject config) {
@@ -65,6 +67,7 @@ public final class EventGateway {
   /// Mounts the bridge and subscribes to the event sources.
   public void start(Router router) {
     bridge.mount(router);
+    env.bus().subscribe(MemberContract.NODE_STOPPING, _ -> onNodeStopping());
     var publisher = new UiEventPublisher(env, this::deliver);
     new UiEventRelay(env.bus(), publisher).start();
     var progress = new TaskProgressPoller(env.bus(), publisher);
@@ -79,6 +82,13 @@ public final class EventGateway {
         });
   }
 
+  /// An HTTP streaming response never ends by itself and would delay the shutdown. Vert.x closes
+  /// WebSockets when the server shuts down.
+  private void onNodeStopping() {
+    stopping = true;
+    bridge.closeClients();
+  }
+
   private void deliver(UiEventType type, JsonObject event) {
     webSockets.deliver(event);
     bridge.deliver(type, event);
@@ -90,7 +100,7 @@ public final class EventGateway {
 
   /// Decides whether a request may open an event connection.
   interface Admission {
-    /// Throws FORBIDDEN for a cross-site request and UNAVAILABLE if there are too many clients.
+    /// Throws FORBIDDEN for a cross-site request and UNAVAILABLE if the node is full or stopping.
     ///
     /// @return a check that fails once the request's credential no longer permits events
     Supplier<Future<?>> admit(HttpServerRequest request);
@@ -98,6 +108,9 @@ public final class EventGateway {
 
   private Supplier<Future<?>> admit(HttpServerRequest request) {
     SameOriginPolicy.require(request);
+    if (stopping) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "The node is stopping");
+    }
     if (clientCount() >= maxClients) {
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE, "This node already serves " + maxClients + " event clients");

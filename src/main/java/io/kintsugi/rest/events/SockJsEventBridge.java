@@ -151,6 +151,11 @@ final class SockJsEventBridge {
     List.copyOf(clients.values()).forEach(EventClient::check);
   }
 
+  void closeClients() {
+    List.copyOf(clients.values())
+        .forEach(client -> client.close(EventClient.GOING_AWAY, "The node is stopping"));
+  }
+
   int clientCount() {
     return clients.size();
   }

@@ -99,8 +99,8 @@ function Shell({ user }) {
   const main = useRef();
   const disconnected = connection.use() === 'disconnected';
   useEffect(() => {
-    // The node also closes the connection when the token is revoked; a 401 then shows the login.
-    const disconnect = connect(() => request('GET', '/api/v1/session').catch(() => {}));
+    // Reloading marks the data as outdated, or shows the login if the token was revoked.
+    const disconnect = connect(() => notifyChange());
     return () => {
       disconnect();
       closeDialog();

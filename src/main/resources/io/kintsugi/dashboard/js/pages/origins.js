@@ -149,7 +149,7 @@ export function OriginsPage() {
   const nodes = useResource('/api/v1/nodes', ['system', 'storage']);
   const outages = useResource('/api/v1/outages', ['storage']).data;
   const columns = [
-    ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`],
+    ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject'],
     ...(nodes.data?.clustered ? [['Node', (origin) => origin.node]] : []),
     ['Kind', (origin) => (origin.kind === 'local' ? 'Local' : origin.kind.toUpperCase())],
     ['Health', (origin) => html`<${Health} origin=${origin} outage=${outages?.origins.find((entry) => entry.id === origin.id)} />`],

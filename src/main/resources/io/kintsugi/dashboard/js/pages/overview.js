@@ -10,7 +10,7 @@ import { HealProgress, ScanButton } from './tasks.js';
 const MAX_ALERTS = 4;
 const MAX_EVENTS = 6;
 const OLD_REPORT_MILLIS = 60_000;
-const HEAL_OUTCOMES = { healthy: 'Verified, no damage', retry: 'Heal failed, will retry', unrecoverable: 'Cannot be healed' };
+const HEAL_OUTCOMES = { healthy: 'Verified, no damage', interrupted: 'Heal requeued', retry: 'Heal failed, will retry', unrecoverable: 'Cannot be healed' };
 const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'inbox', secondary: 'question-circle' };
 
 function Verdict({ durability }) {
@@ -137,7 +137,8 @@ function Components() {
 
 export function OverviewPage() {
   const durability = useResource('/api/v1/durability', ['task', 'storage', 'system'], 5_000);
-  const origins = useResource('/api/v1/origins', ['storage']).data?.origins;
+  const originList = useResource('/api/v1/origins', ['storage']);
+  const origins = originList.error ? undefined : originList.data?.origins;
   const alerts = useResource(OPEN_ALERTS, ['alert']);
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
