@@ -24,6 +24,7 @@ x-includes:
   - scan.yaml
   - heal.yaml
   - policy.yaml
+  - retention.yaml
   - metrics.yaml
   - alerts.yaml
   - buckets.yaml

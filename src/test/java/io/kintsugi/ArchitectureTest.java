@@ -47,6 +47,7 @@ class ArchitectureTest {
           "scan",
           "heal",
           "policy",
+          "retention",
           "access",
           "metrics",
           "alert",

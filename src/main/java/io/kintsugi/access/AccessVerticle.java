@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
@@ -25,11 +26,9 @@ import org.slf4j.LoggerFactory;
 /// - `keyFile`: holds the cluster key, which encrypts S3 secrets
 /// - `dataDir`: holds the copy of the initial credentials
 /// - `adminToken`: an optional token of the built-in user, which is never stored
-/// - `auditRetentionDays`: how long audit entries are kept (400)
 public final class AccessVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(AccessVerticle.class);
   private static final int POOL_SIZE = 3;
-  private static final int DEFAULT_AUDIT_RETENTION_DAYS = 400;
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
 
   /// Covers a revocation on another node whose event was lost.
@@ -95,24 +94,27 @@ public final class AccessVerticle extends VerticleBase {
           bus.handle(AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()), initial::create);
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
+          bus.handle(
+              RetentionContract.EXPIRE_AUDIT,
+              request ->
+                  audit.expire(
+                      env.clock().instant().minusMillis(request.ageMillis()), request.dryRun()));
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> initial.checkRevocations());
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
               configured -> resolver.setConfiguredToken(configured.adminToken()));
           env.every(REVOCATION_CHECK_INTERVAL, initial::checkRevocations);
-          env.every(PURGE_INTERVAL, () -> purge(credentials, audit, env.clock().instant()));
+          env.every(PURGE_INTERVAL, () -> purge(credentials, env.clock().instant()));
           return bus.registered();
         });
   }
 
-  private void purge(CredentialRepository credentials, AuditRepository audit, Instant now) {
-    int retentionDays = config().getInteger("auditRetentionDays", DEFAULT_AUDIT_RETENTION_DAYS);
+  private static void purge(CredentialRepository credentials, Instant now) {
     credentials
         .removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION))
-        .compose(_ -> audit.removeBefore(now.minus(Duration.ofDays(retentionDays))))
         .onFailure(cause ->
             LOG.warn(
-                "Cannot purge expired credentials and audit entries cause=\"{}\"",
+                "Cannot purge expired credentials cause=\"{}\"",
                 KintsugiException.from(cause).text()));
   }
 }

@@ -4,6 +4,7 @@ import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.kintsugi.sql.FeatureDatabase;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -70,8 +71,11 @@ final class AuditRepository {
         });
   }
 
-  Future<?> removeBefore(Instant cutoff) {
-    return db.query("DELETE FROM audit_entry WHERE time < $1", cutoff.atOffset(ZoneOffset.UTC));
+  Future<ExpiredHistory> expire(Instant cutoff, boolean dryRun) {
+    var sql = (dryRun ? "SELECT count(*)" : "DELETE") + " FROM audit_entry WHERE time < $1";
+    return db.query(sql, cutoff.atOffset(ZoneOffset.UTC))
+        .map(rows ->
+            new ExpiredHistory(dryRun ? rows.iterator().next().getLong(0) : rows.rowCount()));
   }
 
   private static AuditEntry toEntry(Row row) {

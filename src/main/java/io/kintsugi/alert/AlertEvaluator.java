@@ -11,6 +11,7 @@ import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -54,6 +55,10 @@ final class AlertEvaluator {
   void start() {
     term.after(config.evaluationInterval(), this::evaluate);
     term.every(PURGE_INTERVAL, this::purge);
+    term.bus()
+        .handle(
+            RetentionContract.EXPIRE_ALERTS,
+            request -> store.inTransaction(db -> db.alerts().expire(request)));
   }
 
   private void evaluate() {

@@ -21,6 +21,7 @@ import io.kintsugi.catalog.gc.OrphanCandidateRepository;
 import io.kintsugi.catalog.gc.OrphanLifecycleRepository;
 import io.kintsugi.catalog.gc.PackCompactionRepository;
 import io.kintsugi.catalog.gc.SafeModeRepository;
+import io.kintsugi.catalog.gc.TaskHistoryPurger;
 import io.kintsugi.catalog.heal.BackfillEnqueuer;
 import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.catalog.heal.ExcessReplicaRepository;
@@ -48,6 +49,8 @@ import io.kintsugi.catalog.origin.OriginOwnerRepository;
 import io.kintsugi.catalog.origin.OriginRepository;
 import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
 import io.kintsugi.catalog.recovery.SnapshotRepository;
+import io.kintsugi.catalog.retention.ObjectExpirer;
+import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.catalog.scan.PackScanRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.catalog.scan.ScanRepository;
@@ -72,6 +75,7 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -262,6 +266,7 @@ public final class CatalogVerticle extends VerticleBase {
             request -> commits.commit(request).recover(changeLog::failAfterJournal));
     registerLookups(dispatcher.withMode(Mode.CHECK_FENCE), new ObjectRepository(lookupDb));
     registerUploads(dispatcher, db);
+    registerRetention(dispatcher, db, countDb);
     registerHeals(dispatcher, db, countDb);
     registerOutages(dispatcher, db, countDb);
     registerScans(dispatcher, db, countDb, config);
@@ -422,6 +427,31 @@ public final class CatalogVerticle extends VerticleBase {
   private static void registerLookups(CatalogDispatcher fenceChecked, ObjectRepository objects) {
     fenceChecked.handle(CatalogContract.FIND_OBJECT, objects::find);
     fenceChecked.handle(CatalogContract.HEAD_OBJECT, objects::head);
+  }
+
+  private static void registerRetention(
+      CatalogDispatcher dispatcher, Database db, Database countDb) {
+    var policies = new RetentionPolicyRepository(db);
+    var expirer = new ObjectExpirer(db, dispatcher.env());
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(RetentionContract.GET_RETENTION_POLICY, policies::get);
+    fenceChecked.handle(RetentionContract.PREVIEW_RETENTION_POLICY, policies::preview);
+    fenceChecked.handle(RetentionContract.LIST_RETENTION_BUCKETS, _ -> policies.listBuckets());
+    fenceChecked.handle(
+        RetentionContract.COUNT_EXPIRED_TASKS,
+        request -> TaskHistoryPurger.count(countDb, request.ageMillis()));
+    fenceChecked.handle(
+        RetentionContract.EXPIRE_PAGE,
+        request ->
+            expirer
+                .expire(request)
+                .compose(page ->
+                    page.items().isEmpty() || request.dryRunRules() != null
+                        ? Future.succeededFuture(page)
+                        : dispatcher.changeLog().awaitJournal(page)));
+    dispatcher
+        .withMode(Mode.JOURNAL_SYNC)
+        .handle(RetentionContract.CHANGE_RETENTION_POLICY, policies::change);
   }
 
   private static void registerUploads(CatalogDispatcher dispatcher, Database db) {

@@ -25,7 +25,9 @@ final class PolicyRepository {
   }
 
   Future<PolicyRows> list(ListPolicyRows request) {
-    return db.query("SELECT name, json, version FROM policy ORDER BY name")
+    return db.query(
+            "SELECT name, json, version FROM policy WHERE name NOT LIKE 'retention/%'"
+                + " ORDER BY name")
         .map(rows -> new PolicyRows(SqlRows.map(rows, PolicyRepository::toPolicy)));
   }
 

@@ -22,6 +22,7 @@ import io.kintsugi.cli.command.PoolCommand;
 import io.kintsugi.cli.command.ProfilesCommand;
 import io.kintsugi.cli.command.RebuildCatalogCommand;
 import io.kintsugi.cli.command.RestoreCommand;
+import io.kintsugi.cli.command.RetentionCommand;
 import io.kintsugi.cli.command.RulesCommand;
 import io.kintsugi.cli.command.ScanCommand;
 import io.kintsugi.cli.command.SilencesCommand;
@@ -63,6 +64,7 @@ final class CommandRegistry {
           ScanCommand.class,
           HealCommand.class,
           PolicyCommand.class,
+          RetentionCommand.class,
           GcCommand.class,
           CacheCommand.class,
           UsersCommand.class,

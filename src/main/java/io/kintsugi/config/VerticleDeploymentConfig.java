@@ -65,6 +65,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "heal",
           "metrics",
           "alert",
+          "retention",
           "federation");
 
   public VerticleDeploymentConfig {

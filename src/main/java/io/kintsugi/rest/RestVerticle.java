@@ -23,6 +23,7 @@ import io.kintsugi.rest.resource.ObjectResource;
 import io.kintsugi.rest.resource.OriginRegistryResource;
 import io.kintsugi.rest.resource.OriginResource;
 import io.kintsugi.rest.resource.PolicyResource;
+import io.kintsugi.rest.resource.RetentionResource;
 import io.kintsugi.rest.resource.ScanResource;
 import io.kintsugi.rest.resource.SeriesResource;
 import io.kintsugi.rest.resource.SessionResource;
@@ -88,6 +89,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new ScanResource(env).routes());
     routes.addAll(new HealResource(env).routes());
     routes.addAll(new PolicyResource(env).routes());
+    routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new ObjectResource(env).routes());

@@ -16,6 +16,7 @@ import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.DeleteHandlers;
 import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.GetHandlers;
+import io.kintsugi.s3.handler.LifecycleHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.MultipartHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
@@ -53,6 +54,7 @@ final class S3RequestDispatcher {
   private final HttpRequestMetrics metrics;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
+  private final LifecycleHandlers lifecycleHandlers;
   private final ListHandlers listHandlers;
   private final GetHandlers getHandlers;
   private final PutHandlers putHandlers;
@@ -71,6 +73,7 @@ final class S3RequestDispatcher {
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
+    lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
     listHandlers = new ListHandlers(env, new ShardedObjectSource(env));
     getHandlers = new GetHandlers(env, new ShardedObjectSource(env));
@@ -207,6 +210,10 @@ final class S3RequestDispatcher {
       case S3Operation.HeadBucket(var bucket) -> bucketHandlers.head(context, bucket);
       case S3Operation.DeleteBucket(var bucket) -> bucketHandlers.delete(context, bucket);
       case S3Operation.GetBucketLocation(var bucket) -> bucketHandlers.getLocation(context, bucket);
+      case S3Operation.GetBucketLifecycle(var bucket) -> lifecycleHandlers.get(context, bucket);
+      case S3Operation.PutBucketLifecycle(var bucket) -> lifecycleHandlers.put(context, bucket);
+      case S3Operation.DeleteBucketLifecycle(var bucket) ->
+          lifecycleHandlers.delete(context, bucket);
       case S3Operation.GetBucketVersioning(var bucket) -> versioningHandlers.get(context, bucket);
       case S3Operation.PutBucketVersioning(var bucket) -> versioningHandlers.put(context, bucket);
       case S3Operation.GetBucketSetting get -> bucketHandlers.getSetting(context, get);
@@ -234,6 +241,7 @@ final class S3RequestDispatcher {
   private static boolean hasBody(S3Operation operation) {
     return operation instanceof S3Operation.PutObject
         || operation instanceof S3Operation.UploadPart
+        || operation instanceof S3Operation.PutBucketLifecycle
         || operation instanceof S3Operation.CreateBucket
         || operation instanceof S3Operation.PutBucketVersioning
         || operation instanceof S3Operation.DeleteObjects

@@ -181,6 +181,10 @@ class RestVerticleTest extends RestFixture {
         // AccessControlIT checks these against the real verticle.
         continue;
       }
+      if (template.startsWith("/admin/policy/retention")) {
+        // RetentionIT checks these against a running node.
+        continue;
+      }
       if (template.matches("/admin/(backup|restore)")) {
         // These need a database; see BackupIT.
         continue;

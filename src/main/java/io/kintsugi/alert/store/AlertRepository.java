@@ -7,11 +7,14 @@ import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.retention.RetentionContract.ExpireHistory;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlClient;
+import io.vertx.sqlclient.Tuple;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -60,8 +63,13 @@ public final class AlertRepository {
       """
       DELETE FROM alert
        WHERE state = 'resolved' AND id NOT IN (SELECT alert_id FROM notified_alert)
-         AND (resolved_at < now() - interval '90 days'
-              OR created_at < (SELECT created_at FROM alert ORDER BY 1 DESC OFFSET 100000 LIMIT 1))
+         AND created_at < (SELECT created_at FROM alert ORDER BY 1 DESC OFFSET 100000 LIMIT 1)
+      """;
+
+  private static final String FROM_EXPIRED =
+      """
+       FROM alert WHERE state = 'resolved' AND id NOT IN (SELECT alert_id FROM notified_alert)
+        AND resolved_at < now() - $1::bigint * interval '1 millisecond'
       """;
 
   private final SqlClient client;
@@ -144,7 +152,17 @@ public final class AlertRepository {
         .compose(_ -> AlertRows.batch(client, "DELETE FROM alert WHERE id = #{id}", removed));
   }
 
-  /// Limits the history to 90 days and 100,000 alerts.
+  /// Deletes or counts the resolved alerts that are older than the retention period.
+  public Future<ExpiredHistory> expire(ExpireHistory request) {
+    return client
+        .preparedQuery((request.dryRun() ? "SELECT count(*) " : "DELETE ") + FROM_EXPIRED)
+        .execute(Tuple.of(request.ageMillis()))
+        .map(rows ->
+            new ExpiredHistory(
+                request.dryRun() ? rows.iterator().next().getLong(0) : rows.rowCount()));
+  }
+
+  /// Limits the history to 100,000 alerts.
   public Future<?> purge() {
     return AlertRows.update(client, PURGE, Map.of());
   }

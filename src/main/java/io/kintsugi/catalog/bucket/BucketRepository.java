@@ -8,6 +8,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -208,6 +209,8 @@ public final class BucketRepository {
           }
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
+              .compose(_ ->
+                  Database.run(tx, RetentionPolicyRepository.DELETE_BUCKET_POLICY, request.name()))
               .compose(_ -> {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, request);
                 return sequencer.append(tx);

@@ -1,14 +1,17 @@
 package io.kintsugi.catalog.gc;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.retention.RetentionPolicyRepository;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
-/// Deletes finished heal requests, heal tasks and scan issues after 30 days.
-final class TaskHistoryPurger {
+/// Deletes finished heal requests, heal tasks and scan issues after the period that the retention
+/// policy sets.
+public final class TaskHistoryPurger {
   private static final int MAX_PAGE_SIZE = 5000;
 
-  private static final String IS_EXPIRED = " <= now() - interval '30 days'";
+  private static final String IS_EXPIRED = " <= now() - $2::bigint * interval '1 millisecond'";
 
   private static final String DROP_REQUESTS =
       "DELETE FROM heal_request WHERE request_id IN (SELECT request_id FROM heal_request"
@@ -34,14 +37,36 @@ final class TaskHistoryPurger {
           + IS_EXPIRED
           + " LIMIT $1) x WHERE d.scan_id = x.scan_id AND d.number = x.number";
 
+  private static final String COUNT =
+      """
+      WITH cutoff AS (SELECT now() - $1::bigint * interval '1 millisecond' AS at)
+      SELECT (SELECT count(*) FROM heal_request WHERE ended <= at)
+           + (SELECT count(*) FROM heal_task t WHERE state = 'done' AND completed <= cutoff.at
+                 AND NOT EXISTS (SELECT FROM heal_request_task rt JOIN heal_request r USING (request_id)
+                        WHERE rt.task_id = t.task_id AND (r.ended IS NULL OR r.ended > cutoff.at)))
+           + (SELECT count(*) FROM scan_issue JOIN scan s USING (scan_id) WHERE s.ended <= cutoff.at)
+        FROM cutoff
+      """;
+
   private TaskHistoryPurger() {}
+
+  /// Counts the rows that a retention period of `ageMillis` would delete.
+  public static Future<ExpiredHistory> count(Database db, long ageMillis) {
+    return db.query(COUNT, ageMillis)
+        .map(rows -> new ExpiredHistory(rows.iterator().next().getLong(0)));
+  }
 
   /// Deletes one batch and returns whether more may remain.
   static Future<Boolean> purge(SqlConnection tx) {
-    return Database.run(tx, DROP_REQUESTS, MAX_PAGE_SIZE)
+    return RetentionPolicyRepository.load(tx, null)
+        .compose(policy -> purge(tx, policy.tasksMillis()));
+  }
+
+  private static Future<Boolean> purge(SqlConnection tx, long ageMillis) {
+    return Database.run(tx, DROP_REQUESTS, MAX_PAGE_SIZE, ageMillis)
         .compose(requests -> {
-          var heals = Database.run(tx, DROP_HEALS, MAX_PAGE_SIZE);
-          var issues = Database.run(tx, DROP_ISSUES, MAX_PAGE_SIZE);
+          var heals = Database.run(tx, DROP_HEALS, MAX_PAGE_SIZE, ageMillis);
+          var issues = Database.run(tx, DROP_ISSUES, MAX_PAGE_SIZE, ageMillis);
           return Future.all(heals, issues)
               .map(_ ->
                   requests.rowCount() == MAX_PAGE_SIZE

@@ -300,6 +300,22 @@ public final class MultipartUploadRepository {
         .map(_ -> new EmptyResponse());
   }
 
+  /// Aborts those of the uploads that are still open, and returns their ids.
+  public static Future<List<UUID>> abortIfOpen(SqlConnection tx, String bucket, List<UUID> ids) {
+    var sequencer = new ChangeSequencer();
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE upload_id = ANY($1::uuid[])"
+                + " AND state = 'open' RETURNING upload_id, key",
+            (Object) ids.toArray(UUID[]::new))
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.succeededFuture(List.<UUID>of())
+                : discardAborted(tx, sequencer, bucket, rows)
+                    .compose(_ -> sequencer.append(tx))
+                    .map(_ -> SqlRows.uuids(rows)));
+  }
+
   /// Aborts all open uploads of a bucket that is being deleted.
   public static Future<Void> abortAll(
       SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
@@ -308,20 +324,22 @@ public final class MultipartUploadRepository {
             "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
                 + " RETURNING upload_id, key",
             bucketId)
-        .compose(rows -> {
-          var ids = new ArrayList<UUID>();
-          for (var row : rows) {
-            var id = row.getUUID("upload_id");
-            ids.add(id);
-            sequencer.addChange(
-                ChangeKind.UPLOAD_ABORTED,
-                new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
-          }
-          return deleteParts(
-              tx,
-              "DELETE FROM part WHERE upload_id = ANY($1::uuid[]) RETURNING part_id",
-              (Object) ids.toArray(UUID[]::new));
-        })
+        .compose(rows -> discardAborted(tx, sequencer, bucket, rows));
+  }
+
+  private static Future<Void> discardAborted(
+      SqlConnection tx, ChangeSequencer sequencer, String bucket, RowSet<Row> rows) {
+    var ids = new ArrayList<UUID>();
+    for (var row : rows) {
+      var id = row.getUUID("upload_id");
+      ids.add(id);
+      sequencer.addChange(
+          ChangeKind.UPLOAD_ABORTED, new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
+    }
+    return deleteParts(
+            tx,
+            "DELETE FROM part WHERE upload_id = ANY($1::uuid[]) RETURNING part_id",
+            (Object) ids.toArray(UUID[]::new))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
   }
 

@@ -76,7 +76,7 @@ public final class ObjectDeleter {
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
-  private Future<DeleteResult> planAndExecute(
+  public Future<DeleteResult> planAndExecute(
       SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
     var heads =
         Database.run(

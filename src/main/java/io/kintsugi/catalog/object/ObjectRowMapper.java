@@ -102,7 +102,7 @@ public final class ObjectRowMapper {
 
   /// Like [#lockBuckets], but with a fair lock, so that overlapping transactions cannot starve a
   /// bucket update.
-  static Future<Map<String, LockedBucket>> lockBucket(SqlClient tx, String name) {
+  public static Future<Map<String, LockedBucket>> lockBucket(SqlClient tx, String name) {
     AdvisoryLocks.lockShared(tx, name);
     return lockBuckets(tx, Stream.of(name));
   }

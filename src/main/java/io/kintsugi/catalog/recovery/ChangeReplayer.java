@@ -24,6 +24,7 @@ import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
+import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -159,8 +160,7 @@ public final class ChangeReplayer {
     return switch (ChangeKind.of(change)) {
       case BUCKET_CREATED -> createBucket(decode(change, BucketRepository.BucketChange.class));
       case BUCKET_UPDATED -> updateBucket(decode(change, BucketRepository.BucketChange.class));
-      case BUCKET_DELETED ->
-          run("DELETE FROM bucket WHERE name = $1", decode(change, DeleteBucket.class).name());
+      case BUCKET_DELETED -> deleteBucket(decode(change, DeleteBucket.class).name());
       case DELETE_MARKER_ADDED ->
           addDeleteMarker(change, decode(change, DeletePlan.DeleteMarkerAdded.class));
       case OBJECT_DELETED -> deleteVersion(change, decode(change, FindObject.class));
@@ -240,6 +240,11 @@ public final class ChangeReplayer {
         bucket.created().atOffset(ZoneOffset.UTC),
         bucket.version(),
         bucket.versioning());
+  }
+
+  private Future<?> deleteBucket(String name) {
+    return run("DELETE FROM bucket WHERE name = $1", name)
+        .compose(_ -> run(RetentionPolicyRepository.DELETE_BUCKET_POLICY, name));
   }
 
   private Future<?> updateBucket(BucketRepository.BucketChange bucket) {

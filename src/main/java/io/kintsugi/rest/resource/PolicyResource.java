@@ -118,7 +118,7 @@ public final class PolicyResource {
   }
 
   /// A `version` field is equivalent to If-Match.
-  private static @Nullable Long version(JsonFieldReader body, @Nullable Long ifMatch) {
+  static @Nullable Long version(JsonFieldReader body, @Nullable Long ifMatch) {
     var version = body.longValue("version");
     if (version != null && ifMatch != null && !version.equals(ifMatch)) {
       body.reject("version", "does not match If-Match");

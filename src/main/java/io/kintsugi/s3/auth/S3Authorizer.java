@@ -50,6 +50,9 @@ public final class S3Authorizer {
       case S3Operation.UploadPartCopy op -> copy(op.source().bucket(), op.bucket());
       // The handler requires ownership unless the bucket exists.
       case S3Operation.CreateBucket op -> write(op.bucket());
+      case S3Operation.GetBucketLifecycle op -> read(op.bucket());
+      case S3Operation.PutBucketLifecycle op -> own(op.bucket());
+      case S3Operation.DeleteBucketLifecycle op -> own(op.bucket());
       case S3Operation.DeleteBucket op -> own(op.bucket());
       case S3Operation.PutBucketVersioning op -> own(op.bucket());
     };

@@ -57,6 +57,10 @@ public final class TreeHandlers {
               .onSuccess(_ ->
                   context.exchange().respond(200, XmlWriter.document("VersioningConfiguration")))
               .mapEmpty();
+      case S3Operation.GetBucketLifecycle(var bucket) ->
+          findTree(bucket)
+              .compose(
+                  _ -> Future.failedFuture(S3GatewayException.of(S3ErrorCode.NO_SUCH_LIFECYCLE)));
       case S3Operation.GetBucketSetting get ->
           findTree(get.bucket())
               .onSuccess(

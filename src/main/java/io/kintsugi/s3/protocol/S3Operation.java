@@ -55,6 +55,12 @@ public sealed interface S3Operation {
 
   record GetBucketVersioning(String bucket) implements S3Operation {}
 
+  record GetBucketLifecycle(String bucket) implements S3Operation {}
+
+  record PutBucketLifecycle(String bucket) implements S3Operation {}
+
+  record DeleteBucketLifecycle(String bucket) implements S3Operation {}
+
   record PutBucketVersioning(String bucket) implements S3Operation {}
 
   record ListUploads(
@@ -115,7 +121,6 @@ public sealed interface S3Operation {
     CORS("cors", null, S3ErrorCode.NO_SUCH_CORS),
     ENCRYPTION("encryption", null, S3ErrorCode.NO_SUCH_ENCRYPTION),
     LEGAL_HOLD("legal-hold", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
-    LIFECYCLE("lifecycle", null, S3ErrorCode.NO_SUCH_LIFECYCLE),
     LOGGING("logging", "BucketLoggingStatus", null),
     NOTIFICATION("notification", "NotificationConfiguration", null),
     OBJECT_LOCK("object-lock", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK),

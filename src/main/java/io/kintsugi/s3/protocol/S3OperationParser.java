@@ -86,6 +86,14 @@ public final class S3OperationParser {
 
   private static S3Operation parseBucketOperation(S3RequestHead head, String bucket) {
     var subResource = findSubResource(head);
+    if ("lifecycle".equals(subResource)) {
+      return switch (head.method()) {
+        case "GET" -> new S3Operation.GetBucketLifecycle(bucket);
+        case "PUT" -> new S3Operation.PutBucketLifecycle(bucket);
+        case "DELETE" -> new S3Operation.DeleteBucketLifecycle(bucket);
+        default -> throw notImplemented(subResource);
+      };
+    }
     return switch (head.method()) {
       case "GET" -> parseBucketGet(head, bucket, subResource);
       case "HEAD" -> requireNoSubResource(subResource, new S3Operation.HeadBucket(bucket));

@@ -75,7 +75,7 @@ class S3OperationParserTest {
     "DELETE, /b-1/k?versionId=, INVALID_ARGUMENT",
     "GET, /b-1?versions&version-id-marker=null, INVALID_ARGUMENT",
     "GET, /b-1?versions&key-marker=k&version-id-marker=7, INVALID_ARGUMENT",
-    "DELETE, /b-1?lifecycle, NOT_IMPLEMENTED",
+    "DELETE, /b-1?website, NOT_IMPLEMENTED",
     "GET, /b-1?analytics, NOT_IMPLEMENTED",
     "GET, /b-1/k?torrent, NOT_IMPLEMENTED",
     "POST, /b-1/k?select&select-type=2, NOT_IMPLEMENTED",

@@ -1,0 +1,161 @@
+package io.kintsugi.catalog.retention;
+
+import io.kintsugi.catalog.cluster.LeaseRepository;
+import io.kintsugi.catalog.db.AdvisoryLocks;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.catalog.object.ObjectDeleter;
+import io.kintsugi.catalog.object.ObjectRowMapper;
+import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.retention.ExpiryKind;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredPage;
+import io.kintsugi.contract.retention.RetentionContract.SweepCursor;
+import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/// Deletes the expired versions and uploads of one page in a single transaction.
+///
+/// The page is first read without locks. The keys of the expired versions are then locked and the
+/// page is read again. Only a version that has expired in both reads is deleted, so a key that was
+/// overwritten in between survives. Deletions take the same journaled path as a client's.
+public final class ObjectExpirer {
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final ObjectDeleter deleter;
+
+  public ObjectExpirer(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+    deleter = new ObjectDeleter(db, env);
+  }
+
+  public Future<ExpiredPage> expire(ExpirePage request) {
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockShared(tx, RetentionPolicyRepository.LOCK);
+      Database.preferIndexOrder(tx);
+      return RetentionPolicyRepository.lockBucket(tx, request.bucket())
+          .compose(bucket ->
+              loadRules(tx, request)
+                  .compose(rules ->
+                      rules.isEmpty()
+                          ? Future.succeededFuture(new ExpiredPage(0, List.of(), null))
+                          : expire(tx, bucket, request, rules)));
+    });
+  }
+
+  private static Future<List<RetentionRule>> loadRules(SqlConnection tx, ExpirePage request) {
+    var given = request.dryRunRules();
+    var all =
+        given == null
+            ? RetentionPolicyRepository.loadEffectiveRules(tx, request.bucket())
+            : Future.succeededFuture(given);
+    return all.map(rules ->
+        rules.stream().filter(rule -> rule.enabled() && appliesTo(rule, request.phase())).toList());
+  }
+
+  private static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
+    return switch (phase) {
+      case NONCURRENT -> rule.noncurrentAfterMillis() != null;
+      case CURRENT -> rule.expireAfterMillis() != null || rule.removeDeleteMarkers();
+      case UPLOADS -> rule.abortUploadsAfterMillis() != null;
+    };
+  }
+
+  private Future<ExpiredPage> expire(
+      SqlConnection tx, LockedBucket bucket, ExpirePage request, List<RetentionRule> rules) {
+    return ExpiryPageQuery.read(tx, bucket.id(), request, rules)
+        .compose(page -> {
+          var expired = selectExpired(request.bucket(), page, rules);
+          var next =
+              page.size() < ExpiryPageQuery.PAGE_SIZE
+                  ? null
+                  : new SweepCursor(page.getLast().key(), page.getLast().position());
+          var deleted =
+              expired.isEmpty() || request.dryRunRules() != null
+                  ? Future.succeededFuture(expired)
+                  : delete(tx, bucket, request, rules, expired);
+          return deleted.map(items -> new ExpiredPage(page.size(), items, next));
+        });
+  }
+
+  private List<ExpiredItem> selectExpired(
+      String bucket, List<ExpiryCandidate> page, List<RetentionRule> rules) {
+    var now = env.clock().instant();
+    var items = new ArrayList<ExpiredItem>();
+    for (var row : page) {
+      row.findExpiringRule(rules, now)
+          .ifPresent(rule ->
+              items.add(
+                  new ExpiredItem(
+                      row.kind(),
+                      bucket,
+                      row.key(),
+                      SqlIds.hex(row.id()),
+                      row.sizeBytes(),
+                      rule.id())));
+    }
+    return items;
+  }
+
+  /// Checks the lease last, so that its row is not locked while waiting for a key.
+  private Future<List<ExpiredItem>> delete(
+      SqlConnection tx,
+      LockedBucket bucket,
+      ExpirePage request,
+      List<RetentionRule> rules,
+      List<ExpiredItem> expired) {
+    var deleted =
+        request.phase() == SweepPhase.UPLOADS
+            ? abortUploads(tx, request.bucket(), expired)
+            : deleteVersions(tx, bucket, request, rules, expired);
+    return deleted.compose(items ->
+        LeaseRepository.requireEpoch(tx, RetentionContract.LEASE, request.epoch()).map(items));
+  }
+
+  private static Future<List<ExpiredItem>> abortUploads(
+      SqlConnection tx, String bucket, List<ExpiredItem> expired) {
+    var ids = expired.stream().map(item -> SqlIds.uuid(item.id())).toList();
+    return MultipartUploadRepository.abortIfOpen(tx, bucket, ids)
+        .map(aborted ->
+            expired.stream().filter(item -> aborted.contains(SqlIds.uuid(item.id()))).toList());
+  }
+
+  private Future<List<ExpiredItem>> deleteVersions(
+      SqlConnection tx,
+      LockedBucket bucket,
+      ExpirePage request,
+      List<RetentionRule> rules,
+      List<ExpiredItem> expired) {
+    var keys =
+        expired.stream().map(item -> new ObjectRowMapper.BucketKey(item.bucket(), item.key()));
+    return Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(keys))
+        .compose(_ -> ExpiryPageQuery.read(tx, bucket.id(), request, rules))
+        .compose(page -> {
+          var stillExpired = Set.copyOf(selectExpired(request.bucket(), page, rules));
+          var confirmed = expired.stream().filter(stillExpired::contains).toList();
+          var deletes = confirmed.stream().map(ObjectExpirer::toDeleteKey).toList();
+          return deleter
+              .planAndExecute(tx, bucket, new DeleteObjects(request.bucket(), deletes))
+              .map(_ -> confirmed);
+        });
+  }
+
+  /// A current version is deleted by key, which adds a delete marker if the bucket keeps versions.
+  private static DeleteKey toDeleteKey(ExpiredItem item) {
+    return new DeleteKey(
+        item.key(), item.kind() == ExpiryKind.OBJECTS ? null : item.id(), WritePrecondition.NONE);
+  }
+}

@@ -1,0 +1,142 @@
+package io.kintsugi.catalog.retention;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.AdvisoryLocks;
+import io.kintsugi.catalog.db.CatalogErrors;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.ObjectRowMapper;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
+import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.RetentionBuckets;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Stores retention policies as journaled rows of the `policy` table: `retention` for the global
+/// policy and `retention/BUCKET` for a bucket.
+///
+/// A change takes an exclusive lock that each page of a sweep holds in shared mode. Once a change
+/// has been acknowledged, nothing is deleted under the previous rules.
+public final class RetentionPolicyRepository {
+  /// Deletes the policy of bucket `$1`, so that a later bucket of that name does not inherit it.
+  public static final String DELETE_BUCKET_POLICY =
+      "DELETE FROM policy WHERE name = 'retention/' || $1";
+
+  /// Shares a namespace with bucket names, which cannot contain a slash.
+  static final String LOCK = "retention/";
+
+  private static final String SAVE =
+      "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE SET json = $2, version = $3";
+  private static final String LIST_BUCKETS =
+      """
+      SELECT b.name, coalesce(jsonb_array_length(p.json::jsonb -> 'rules'), 0) > 0
+        FROM bucket b LEFT JOIN policy p ON p.name = 'retention/' || b.name ORDER BY b.name
+      """;
+
+  private final Database db;
+
+  public RetentionPolicyRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<RetentionPolicy> get(GetRetentionPolicy request) {
+    return db.inTransaction(tx -> lockBucketAndLoad(tx, request.bucket()));
+  }
+
+  public Future<RetentionPolicy> preview(ChangeRetentionPolicy change) {
+    return get(new GetRetentionPolicy(change.bucket())).map(current -> apply(current, change));
+  }
+
+  public Future<RetentionPolicy> change(ChangeRetentionPolicy change) {
+    return db.inTransactionAtMostOnce(tx -> {
+      AdvisoryLocks.lockExclusive(tx, LOCK);
+      return lockBucketAndLoad(tx, change.bucket())
+          .compose(current -> {
+            var next = apply(current, change);
+            var row =
+                new PolicyRow(
+                    rowName(change.bucket()), JsonCodec.encodeToString(next), next.version());
+            return Database.run(tx, SAVE, row.name(), row.json(), row.version())
+                .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.POLICY_SAVED, row))
+                .map(_ -> next);
+          });
+    });
+  }
+
+  public Future<RetentionBuckets> listBuckets() {
+    return db.query(LIST_BUCKETS)
+        .map(rows -> {
+          var own = new ArrayList<String>();
+          var global = new ArrayList<String>();
+          rows.forEach(row -> (row.getBoolean(1) ? own : global).add(row.getString(0)));
+          return new RetentionBuckets(own, global);
+        });
+  }
+
+  /// Loads a bucket's own policy, or the global one if `bucket` is null.
+  public static Future<RetentionPolicy> load(SqlConnection tx, @Nullable String bucket) {
+    return Database.run(tx, "SELECT json FROM policy WHERE name = $1", rowName(bucket))
+        .map(rows ->
+            rows.size() == 0
+                ? RetentionPolicy.DEFAULT
+                : JsonCodec.decode(rows.iterator().next().getString(0), RetentionPolicy.class));
+  }
+
+  static Future<List<RetentionRule>> loadEffectiveRules(SqlConnection tx, String bucket) {
+    return load(tx, bucket)
+        .compose(own -> own.rules().isEmpty() ? load(tx, null) : Future.succeededFuture(own))
+        .map(RetentionPolicy::rules);
+  }
+
+  static Future<ObjectRowMapper.LockedBucket> lockBucket(SqlConnection tx, String name) {
+    SqlIds.requireText("bucket", name);
+    return ObjectRowMapper.lockBucket(tx, name)
+        .map(buckets -> {
+          var bucket = buckets.get(name);
+          if (bucket == null) {
+            throw CatalogErrors.bucketNotFound(name);
+          }
+          return bucket;
+        });
+  }
+
+  private static Future<RetentionPolicy> lockBucketAndLoad(
+      SqlConnection tx, @Nullable String bucket) {
+    return bucket == null ? load(tx, null) : lockBucket(tx, bucket).compose(_ -> load(tx, bucket));
+  }
+
+  private static String rowName(@Nullable String bucket) {
+    return bucket == null ? "retention" : "retention/" + bucket;
+  }
+
+  private static RetentionPolicy apply(RetentionPolicy current, ChangeRetentionPolicy change) {
+    var expected = change.expectedVersion();
+    if (expected != null && expected != current.version()) {
+      throw KintsugiException.of(
+          FailureCode.PRECONDITION_FAILED,
+          "The retention policy is at version %d, not %d. Fetch it again and retry."
+              .formatted(current.version(), expected),
+          "version",
+          Long.toString(current.version()));
+    }
+    return RetentionValidator.requireValid(
+        new RetentionPolicy(
+            current.version() + 1,
+            requireNonNullElse(change.rules(), current.rules()),
+            requireNonNullElse(change.tasksMillis(), current.tasksMillis()),
+            requireNonNullElse(change.alertsMillis(), current.alertsMillis()),
+            requireNonNullElse(change.auditMillis(), current.auditMillis())));
+  }
+}

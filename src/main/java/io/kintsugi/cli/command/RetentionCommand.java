@@ -1,0 +1,191 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliException;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.cli.output.UnitFormat;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi retention`: manages retention policies and sweeps.
+@Command(
+    name = "retention",
+    mixinStandardHelpOptions = true,
+    synopsisSubcommandLabel = "COMMAND",
+    description = "Expires objects, versions, uploads and history.")
+public final class RetentionCommand extends Subcommand {
+  private static final String GLOBAL = "/admin/policy/retention";
+  private static final String SWEEP = GLOBAL + "/sweep";
+
+  /// Selects the policy that a command works on.
+  static final class Scope {
+    @Option(
+        names = "--bucket",
+        paramLabel = "NAME",
+        description = "Selects a bucket's policy instead of the global one.")
+    @Nullable String bucket;
+
+    String path() {
+      return bucket == null ? GLOBAL : GLOBAL + "/buckets/" + AdminApiClient.escape(bucket);
+    }
+  }
+
+  /// The options of the commands that change a policy.
+  static final class DryRunOption {
+    @Option(names = "--dry-run", description = "Shows what would be deleted, and changes nothing.")
+    boolean enabled;
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows a policy.")
+  int show(@Mixin Scope scope) {
+    return printPolicy(api().get(scope.path()));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Adds a rule, or replaces the one with that id.")
+  int add(
+      @Mixin Scope scope,
+      @Mixin DryRunOption dryRun,
+      @Parameters(paramLabel = "ID", description = "The id of the rule.") String id,
+      @Option(
+              names = "--prefix",
+              required = true,
+              paramLabel = "PREFIX",
+              description = "The key prefix; '' selects every key.")
+          String prefix,
+      @Option(
+              names = "--set",
+              required = true,
+              paramLabel = "FIELD=VALUE",
+              description =
+                  "Sets expire_after, noncurrent_after, keep_noncurrent,"
+                      + " remove_delete_markers, abort_uploads_after or enabled.")
+          Map<String, String> fields) {
+    var change = withoutRule(api().get(scope.path()), id);
+    change
+        .withArrayProperty("rules")
+        .add(PolicyCommand.parseFields(fields).put("id", id).put("prefix", prefix));
+    return apply(scope, dryRun, change);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Removes a rule.")
+  int remove(
+      @Mixin Scope scope,
+      @Mixin DryRunOption dryRun,
+      @Parameters(paramLabel = "ID", description = "The id of the rule.") String id) {
+    var policy = api().get(scope.path());
+    var change = withoutRule(policy, id);
+    if (change.path("rules").size() == policy.path("rules").size()) {
+      throw new CliException(
+          "NOT_FOUND", "The policy has no rule " + id + ". See `kintsugi retention show`.");
+    }
+    return apply(scope, dryRun, change);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Sets how long history is kept.")
+  int set(
+      @Mixin DryRunOption dryRun,
+      @Parameters(
+              arity = "1..*",
+              paramLabel = "FIELD=VALUE",
+              description = "Sets finished_tasks, alerts or audit, such as alerts=30d.")
+          Map<String, String> fields) {
+    return apply(new Scope(), dryRun, PolicyCommand.parseFields(fields));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Starts a sweep now.")
+  int run() {
+    return printSweep(api().post(SWEEP, null));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows the running or latest sweep.")
+  int status() {
+    return printSweep(api().get(SWEEP));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Cancels the running sweep.")
+  int cancel() {
+    return printSweep(api().delete(SWEEP));
+  }
+
+  /// The change carries the version that was read, so that it cannot undo a concurrent one.
+  private static ObjectNode withoutRule(JsonNode policy, String id) {
+    var change = AdminApiClient.object().put("version", policy.path("version").asLong());
+    var rules = change.putArray("rules");
+    for (var rule : policy.path("rules")) {
+      if (!rule.path("id").asText().equals(id)) {
+        rules.add(rule);
+      }
+    }
+    return change;
+  }
+
+  private int apply(Scope scope, DryRunOption dryRun, JsonNode change) {
+    return dryRun.enabled
+        ? printSweep(api().post(scope.path() + "/dry-run", change))
+        : printPolicy(api().put(scope.path(), change, null));
+  }
+
+  private int printPolicy(JsonNode policy) {
+    return root()
+        .print(
+            policy,
+            () -> {
+              if (policy.has("audit")) {
+                out()
+                    .printf(
+                        "Finished tasks are kept for %s, alerts for %s and audit entries for %s.%n",
+                        policy.path("finished_tasks").asText(),
+                        policy.path("alerts").asText(),
+                        policy.path("audit").asText());
+              }
+              if (policy.path("rules").isEmpty()) {
+                out()
+                    .println(
+                        policy.has("audit")
+                            ? "No global rules."
+                            : "No rules; the global rules apply.");
+              } else {
+                TextTable.ofObjects(policy.path("rules")).print(out(), "");
+              }
+            });
+  }
+
+  private int printSweep(JsonNode sweep) {
+    return root()
+        .print(
+            sweep,
+            () -> {
+              out()
+                  .printf(
+                      "%s: %d of %d buckets, %d entries examined%n",
+                      sweep.path("state").asText(),
+                      sweep.path("buckets_done").asInt(),
+                      sweep.path("buckets_total").asInt(),
+                      sweep.path("examined").asLong());
+              if (sweep.hasNonNull("error")) {
+                out().println("Error: " + sweep.path("error").asText());
+              }
+              var totals = new TextTable("EXPIRED", "COUNT", "SIZE");
+              for (var total : sweep.path("expired").properties()) {
+                totals.row(
+                    total.getKey(),
+                    total.getValue().path("count").asText(),
+                    UnitFormat.bytes(total.getValue().path("bytes").asLong()));
+              }
+              totals.print(out(), "");
+              if (!sweep.path("examples").isEmpty()) {
+                out().println();
+                TextTable.ofObjects(sweep.path("examples")).print(out(), "");
+              }
+            });
+  }
+}

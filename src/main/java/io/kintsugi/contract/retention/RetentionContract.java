@@ -1,0 +1,174 @@
+package io.kintsugi.contract.retention;
+
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// RPCs for retention policies and sweeps. Each is handled by the feature that owns the data.
+public final class RetentionContract {
+  public static final String LEASE = "retention";
+
+  public static final RpcMethod<GetRetentionPolicy, RetentionPolicy> GET_RETENTION_POLICY =
+      new RpcMethod<>(
+          "catalog.call.get-retention-policy.v1", GetRetentionPolicy.class, RetentionPolicy.class);
+  public static final RpcMethod<ChangeRetentionPolicy, RetentionPolicy> CHANGE_RETENTION_POLICY =
+      new RpcMethod<>(
+          "catalog.call.change-retention-policy.v1",
+          ChangeRetentionPolicy.class,
+          RetentionPolicy.class);
+
+  /// Validates a change and returns the resulting policy without saving it.
+  public static final RpcMethod<ChangeRetentionPolicy, RetentionPolicy> PREVIEW_RETENTION_POLICY =
+      new RpcMethod<>(
+          "catalog.call.preview-retention-policy.v1",
+          ChangeRetentionPolicy.class,
+          RetentionPolicy.class);
+
+  public static final RpcMethod<ListRetentionBuckets, RetentionBuckets> LIST_RETENTION_BUCKETS =
+      new RpcMethod<>(
+          "catalog.call.list-retention-buckets.v1",
+          ListRetentionBuckets.class,
+          RetentionBuckets.class);
+  public static final RpcMethod<ExpirePage, ExpiredPage> EXPIRE_PAGE =
+      new RpcMethod<>("catalog.call.expire-page.v1", ExpirePage.class, ExpiredPage.class);
+
+  /// Only counts, because garbage collection deletes finished tasks.
+  public static final RpcMethod<ExpireHistory, ExpiredHistory> COUNT_EXPIRED_TASKS =
+      new RpcMethod<>(
+          "catalog.call.count-expired-tasks.v1", ExpireHistory.class, ExpiredHistory.class);
+
+  public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_ALERTS =
+      new RpcMethod<>("alert.call.expire-alerts.v1", ExpireHistory.class, ExpiredHistory.class);
+  public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_AUDIT =
+      new RpcMethod<>("access.call.expire-audit.v1", ExpireHistory.class, ExpiredHistory.class);
+
+  /// Reports what a sweep would delete after a change, without saving or deleting anything.
+  public static final RpcMethod<ChangeRetentionPolicy, SweepReport> DRY_RUN =
+      new RpcMethod<>("retention.call.dry-run.v1", ChangeRetentionPolicy.class, SweepReport.class);
+
+  /// Starts a sweep unless one is running.
+  public static final RpcMethod<SweepRequest, SweepReport> START_SWEEP =
+      new RpcMethod<>("retention.call.start-sweep.v1", SweepRequest.class, SweepReport.class)
+          .singleton();
+
+  public static final RpcMethod<SweepRequest, SweepReport> GET_SWEEP =
+      new RpcMethod<>("retention.call.get-sweep.v1", SweepRequest.class, SweepReport.class)
+          .singleton();
+  public static final RpcMethod<SweepRequest, SweepReport> CANCEL_SWEEP =
+      new RpcMethod<>("retention.call.cancel-sweep.v1", SweepRequest.class, SweepReport.class)
+          .singleton();
+
+  /// Selects a bucket's own policy, or the global one if `bucket` is null.
+  public record GetRetentionPolicy(@Nullable String bucket) {}
+
+  /// Changes a bucket's policy, or the global one if `bucket` is null. Null fields keep their
+  /// values.
+  public record ChangeRetentionPolicy(
+      @Nullable String bucket,
+      @Nullable Long expectedVersion,
+      @Nullable List<RetentionRule> rules,
+      @Nullable Long tasksMillis,
+      @Nullable Long alertsMillis,
+      @Nullable Long auditMillis) {
+    public ChangeRetentionPolicy {
+      rules = rules == null ? null : List.copyOf(rules);
+    }
+
+    public static ChangeRetentionPolicy ofBucket(String bucket, List<RetentionRule> rules) {
+      return new ChangeRetentionPolicy(bucket, null, rules, null, null, null);
+    }
+  }
+
+  public record ListRetentionBuckets() {}
+
+  /// All buckets, by whether they have rules of their own.
+  public record RetentionBuckets(List<String> withOwnRules, List<String> withGlobalRules) {
+    public RetentionBuckets {
+      withOwnRules = List.copyOf(withOwnRules);
+      withGlobalRules = List.copyOf(withGlobalRules);
+    }
+  }
+
+  /// The parts of a bucket, in the order in which they are swept. Noncurrent versions come first,
+  /// so that the same sweep removes the delete markers that they leave behind.
+  public enum SweepPhase {
+    NONCURRENT,
+    CURRENT,
+    UPLOADS
+  }
+
+  /// The last row of the previous page.
+  ///
+  /// @param position orders the rows of one key; opaque to the caller
+  public record SweepCursor(String key, String position) {}
+
+  /// Examines one page of a bucket and deletes what has expired, in one transaction.
+  ///
+  /// @param epoch the epoch of the [#LEASE]; ignored in a dry run
+  /// @param dryRunRules if not null, these rules are used and nothing is deleted
+  public record ExpirePage(
+      String bucket,
+      SweepPhase phase,
+      @Nullable SweepCursor after,
+      long epoch,
+      @Nullable List<RetentionRule> dryRunRules) {
+    public ExpirePage {
+      dryRunRules = dryRunRules == null ? null : List.copyOf(dryRunRules);
+    }
+  }
+
+  /// The result of [ExpirePage].
+  ///
+  /// @param next null after the last page
+  public record ExpiredPage(int examined, List<ExpiredItem> items, @Nullable SweepCursor next) {
+    public ExpiredPage {
+      items = List.copyOf(items);
+    }
+  }
+
+  /// An expired version or upload, and the id of the rule that selected it.
+  public record ExpiredItem(
+      ExpiryKind kind, String bucket, String key, String id, long sizeBytes, String rule) {}
+
+  /// Deletes history that is older than `ageMillis`, or only counts it.
+  public record ExpireHistory(long ageMillis, boolean dryRun) {}
+
+  public record ExpiredHistory(long count) {}
+
+  public record SweepRequest() {}
+
+  public record ExpiryTotal(ExpiryKind kind, long count, long sizeBytes) {}
+
+  /// The state of a sweep. Only a dry run can be `TRUNCATED`, by its time limit.
+  public enum SweepState {
+    IDLE,
+    RUNNING,
+    COMPLETED,
+    TRUNCATED,
+    CANCELLED,
+    FAILED
+  }
+
+  /// The progress or result of a sweep or dry run.
+  ///
+  /// @param examples the first items that a dry run found
+  /// @param error the first failure
+  public record SweepReport(
+      SweepState state,
+      @Nullable Instant started,
+      @Nullable Instant ended,
+      int bucketsDone,
+      int bucketsTotal,
+      long examined,
+      List<ExpiryTotal> totals,
+      List<ExpiredItem> examples,
+      @Nullable String error) {
+    public SweepReport {
+      totals = List.copyOf(totals);
+      examples = List.copyOf(examples);
+    }
+  }
+
+  private RetentionContract() {}
+}

@@ -1,0 +1,27 @@
+package io.kintsugi.contract.retention;
+
+import java.time.Duration;
+import java.util.List;
+
+/// The global retention policy, or that of one bucket. The global rules apply to every bucket that
+/// has no rules of its own. The history periods are meaningful only in the global policy.
+///
+/// @param version zero until the policy is first changed
+public record RetentionPolicy(
+    long version,
+    List<RetentionRule> rules,
+    long tasksMillis,
+    long alertsMillis,
+    long auditMillis) {
+  public static final RetentionPolicy DEFAULT =
+      new RetentionPolicy(
+          0,
+          List.of(),
+          Duration.ofDays(30).toMillis(),
+          Duration.ofDays(90).toMillis(),
+          Duration.ofDays(400).toMillis());
+
+  public RetentionPolicy {
+    rules = List.copyOf(rules);
+  }
+}

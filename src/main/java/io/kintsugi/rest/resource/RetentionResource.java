@@ -1,0 +1,169 @@
+package io.kintsugi.rest.resource;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.SweepReport;
+import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.VersionEtags;
+import io.kintsugi.web.DurationFormat;
+import io.kintsugi.web.JsonFieldReader;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints for retention policies, dry runs and sweeps. PUT changes only the fields it
+/// contains, and accepts the body that GET returns.
+public final class RetentionResource {
+  private static final String GLOBAL = "/admin/policy/retention";
+  private static final String BUCKET = GLOBAL + "/buckets/{name}";
+  private static final String SWEEP = GLOBAL + "/sweep";
+
+  private final RuntimeEnvironment env;
+
+  public RetentionResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(GLOBAL, _ -> get(null)),
+        RestRoute.put(GLOBAL, request -> put(request, null)),
+        RestRoute.post(GLOBAL + "/dry-run", request -> dryRun(request, null)),
+        RestRoute.get(BUCKET, request -> get(request.bucket())),
+        RestRoute.put(BUCKET, request -> put(request, request.bucket())),
+        RestRoute.post(BUCKET + "/dry-run", request -> dryRun(request, request.bucket())),
+        RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
+        RestRoute.post(SWEEP, _ -> sweep(RetentionContract.START_SWEEP)),
+        RestRoute.delete(SWEEP, _ -> sweep(RetentionContract.CANCEL_SWEEP)));
+  }
+
+  private Future<RestResponse> get(@Nullable String bucket) {
+    return env.bus()
+        .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(bucket))
+        .map(policy -> toResponse(policy, bucket));
+  }
+
+  private Future<RestResponse> put(RestRequest request, @Nullable String bucket) {
+    return env.bus()
+        .request(RetentionContract.CHANGE_RETENTION_POLICY, readChange(request, bucket))
+        .map(policy -> toResponse(policy, bucket));
+  }
+
+  private Future<RestResponse> dryRun(RestRequest request, @Nullable String bucket) {
+    return env.bus()
+        .request(RetentionContract.DRY_RUN, readChange(request, bucket))
+        .map(RetentionResource::toResponse);
+  }
+
+  private Future<RestResponse> sweep(RpcMethod<SweepRequest, SweepReport> method) {
+    return env.bus().request(method, new SweepRequest()).map(RetentionResource::toResponse);
+  }
+
+  private static ChangeRetentionPolicy readChange(RestRequest request, @Nullable String bucket) {
+    var ifMatch = VersionEtags.ifMatch(request);
+    return request.body(body ->
+        new ChangeRetentionPolicy(
+            bucket,
+            PolicyResource.version(body, ifMatch),
+            body.has("rules")
+                ? body.objects("rules").stream().map(RetentionResource::readRule).toList()
+                : null,
+            body.durationMillis("finished_tasks"),
+            body.durationMillis("alerts"),
+            body.durationMillis("audit")));
+  }
+
+  private static RetentionRule readRule(JsonFieldReader rule) {
+    return new RetentionRule(
+        rule.requiredText("id"),
+        requireNonNullElse(rule.flag("enabled"), true),
+        rule.requiredText("prefix"),
+        rule.durationMillis("expire_after"),
+        rule.durationMillis("noncurrent_after"),
+        requireNonNullElse(rule.intValue("keep_noncurrent"), 0),
+        requireNonNullElse(rule.flag("remove_delete_markers"), false),
+        rule.durationMillis("abort_uploads_after"));
+  }
+
+  private static RestResponse toResponse(RetentionPolicy policy, @Nullable String bucket) {
+    var body =
+        new JsonObject()
+            .put("version", policy.version())
+            .put("rules", policy.rules().stream().map(RetentionResource::toJson).toList());
+    if (bucket == null) {
+      putAge(body, "finished_tasks", policy.tasksMillis());
+      putAge(body, "alerts", policy.alertsMillis());
+      putAge(body, "audit", policy.auditMillis());
+    }
+    return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
+  }
+
+  private static RestResponse toResponse(SweepReport report) {
+    var totals = new JsonObject();
+    report
+        .totals()
+        .forEach(total ->
+            totals.put(
+                label(total.kind()),
+                JsonObject.of("count", total.count(), "bytes", total.sizeBytes())));
+    return RestResponse.data(
+        new JsonObject()
+            .put("state", label(report.state()))
+            .put("started_at", time(report.started()))
+            .put("ended_at", time(report.ended()))
+            .put("buckets_done", report.bucketsDone())
+            .put("buckets_total", report.bucketsTotal())
+            .put("examined", report.examined())
+            .put("expired", totals)
+            .put("examples", report.examples().stream().map(RetentionResource::toJson).toList())
+            .put("error", report.error()));
+  }
+
+  private static JsonObject toJson(RetentionRule rule) {
+    var json = JsonObject.of("id", rule.id(), "enabled", rule.enabled(), "prefix", rule.prefix());
+    putAge(json, "expire_after", rule.expireAfterMillis());
+    putAge(json, "noncurrent_after", rule.noncurrentAfterMillis());
+    putAge(json, "abort_uploads_after", rule.abortUploadsAfterMillis());
+    return json.put("keep_noncurrent", rule.keepNoncurrent())
+        .put("remove_delete_markers", rule.removeDeleteMarkers());
+  }
+
+  private static JsonObject toJson(ExpiredItem item) {
+    return new JsonObject()
+        .put("kind", label(item.kind()))
+        .put("bucket", item.bucket())
+        .put("key", item.key())
+        .put("id", item.id())
+        .put("bytes", item.sizeBytes())
+        .put("rule", item.rule());
+  }
+
+  private static void putAge(JsonObject json, String name, @Nullable Long millis) {
+    if (millis != null) {
+      json.put(name, DurationFormat.formatExact(millis));
+    }
+  }
+
+  private static @Nullable String time(@Nullable Instant time) {
+    return time == null ? null : ResponseEnvelope.time(time);
+  }
+
+  private static String label(Enum<?> value) {
+    return value.name().toLowerCase(Locale.ROOT);
+  }
+}

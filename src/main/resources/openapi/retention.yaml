@@ -1,0 +1,196 @@
+tags:
+  - {name: retention, description: Expiry of objects and history}
+
+paths:
+  /admin/policy/retention:
+    get:
+      operationId: getRetentionPolicy
+      summary: Get the global retention policy
+      tags: [retention]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionPolicy"}}
+    put:
+      operationId: putRetentionPolicy
+      summary: Update the global policy; omitted fields keep their values
+      tags: [retention]
+      x-permission: admin
+      parameters:
+        - name: If-Match
+          in: header
+          description: Expected ETag; a mismatch returns 412
+          schema: {type: string}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/RetentionPolicy"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionPolicy"}}
+
+  /admin/policy/retention/dry-run:
+    post:
+      operationId: dryRunRetentionPolicy
+      summary: Show what a sweep would delete after a change of the global policy
+      tags: [retention]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/RetentionPolicy"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+
+  /admin/policy/retention/buckets/{name}:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: getBucketRetentionPolicy
+      summary: Get a bucket's own rules
+      tags: [retention]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
+    put:
+      operationId: putBucketRetentionPolicy
+      summary: Replace a bucket's rules; without any, the global rules apply
+      tags: [retention]
+      x-permission: admin
+      parameters:
+        - name: If-Match
+          in: header
+          description: Expected ETag; a mismatch returns 412
+          schema: {type: string}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
+
+  /admin/policy/retention/buckets/{name}/dry-run:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    post:
+      operationId: dryRunBucketRetentionPolicy
+      summary: Show what a sweep would delete after a change of a bucket's rules
+      tags: [retention]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+
+  /admin/policy/retention/sweep:
+    get:
+      operationId: getRetentionSweep
+      summary: Get the running or latest sweep
+      tags: [retention]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+    post:
+      operationId: startRetentionSweep
+      summary: Start a sweep unless one is running
+      tags: [retention]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+    delete:
+      operationId: cancelRetentionSweep
+      summary: Cancel the running sweep
+      tags: [retention]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+
+components:
+  schemas:
+    RetentionPolicy:
+      type: object
+      properties:
+        version: {type: integer, minimum: 0, description: Equivalent to If-Match}
+        rules:
+          type: array
+          description: Apply to every bucket that has no rules of its own
+          items: {$ref: "#/components/schemas/RetentionRule"}
+        finished_tasks:
+          $ref: "#/components/schemas/Duration"
+          description: How long finished heals and the issues of finished scans are kept
+        alerts:
+          $ref: "#/components/schemas/Duration"
+          description: How long resolved alerts are kept
+        audit:
+          $ref: "#/components/schemas/Duration"
+          description: How long audit entries are kept; at least one day
+      additionalProperties: false
+
+    BucketRetentionPolicy:
+      type: object
+      properties:
+        version: {type: integer, minimum: 0, description: Equivalent to If-Match}
+        rules: {type: array, items: {$ref: "#/components/schemas/RetentionRule"}}
+      additionalProperties: false
+
+    RetentionRule:
+      type: object
+      properties:
+        id: {type: string}
+        enabled: {type: boolean, description: True if omitted}
+        prefix: {type: string, description: The empty string selects every key}
+        expire_after:
+          $ref: "#/components/schemas/Duration"
+          description: The age at which an object is deleted or gets a delete marker
+        noncurrent_after:
+          $ref: "#/components/schemas/Duration"
+          description: How long a version is kept after it was replaced
+        abort_uploads_after:
+          $ref: "#/components/schemas/Duration"
+          description: The age at which an open multipart upload is aborted
+        keep_noncurrent:
+          type: integer
+          minimum: 0
+          maximum: 100
+          description: How many of a key's newest noncurrent versions are kept at any age
+        remove_delete_markers:
+          type: boolean
+          description: Removes a delete marker once it is the only version of its key
+      required: [id, prefix]
+      additionalProperties: false
+
+    RetentionSweep:
+      type: object
+      properties:
+        state:
+          type: string
+          description: A dry run is truncated after 20 seconds; its counts are then lower bounds.
+          enum: [idle, running, completed, truncated, cancelled, failed]
+        started_at: {type: [string, "null"], format: date-time}
+        ended_at: {type: [string, "null"], format: date-time}
+        buckets_done: {type: integer}
+        buckets_total: {type: integer}
+        examined: {type: integer}
+        expired:
+          type: object
+          description: >-
+            Totals by kind: objects, noncurrent_versions, delete_markers, uploads, tasks, alerts
+            and audit
+          additionalProperties:
+            type: object
+            properties: {count: {type: integer}, bytes: {type: integer}}
+        examples:
+          type: array
+          description: The first 100 items that a dry run found
+          items:
+            type: object
+            properties:
+              kind: {type: string}
+              bucket: {type: string}
+              key: {type: string}
+              id: {type: string}
+              bytes: {type: integer}
+              rule: {type: string}
+        error: {type: [string, "null"]}
+      required: [state, buckets_done, buckets_total, examined, expired, examples]
+      additionalProperties: false
