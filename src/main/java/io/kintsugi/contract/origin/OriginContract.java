@@ -174,6 +174,9 @@ public final class OriginContract {
     public static final String DRAINING = "draining";
     public static final String DISABLED = "disabled";
 
+    /// SMART data or kernel error counters indicate that the disk is failing.
+    public static final String DEVICE_FAILING = "device-failing";
+
     public OriginState {
       // Older nodes send no flags.
       flags = flags == null ? List.of() : List.copyOf(flags);
@@ -256,6 +259,10 @@ public final class OriginContract {
     }
 
     /// Returns whether the origin passed its ownership check.
+    public boolean deviceFailing() {
+      return flags.contains(DEVICE_FAILING);
+    }
+
     public boolean owned() {
       return marker == MarkerState.OURS;
     }
