@@ -39,6 +39,33 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Heals"}}
 
+  /admin/heal/backlog:
+    get:
+      operationId: getHealBacklog
+      summary: Count the open heal tasks by cause
+      tags: [heal]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              causes:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    cause: {type: string}
+                    open: {type: integer}
+                    running: {type: integer}
+                    completed_last_minute: {type: integer}
+                    reason: {type: [string, "null"], description: Why a task waits for a retry}
+                  required: [cause, open, running, completed_last_minute, reason]
+                  additionalProperties: false
+            required: [causes]
+            additionalProperties: false
+
   /admin/heal/queue:
     get:
       operationId: getHealQueue

@@ -138,7 +138,18 @@ components:
                 type: object
                 properties: {k: {type: integer}, m: {type: integer}}
               shards: {type: array, items: {$ref: "#/components/schemas/ShardState"}}
-            required: [ordinal, size, layout, shards]
+              repairs:
+                type: array
+                description: The pending heal task and the last 20 finished ones, newest first
+                items:
+                  type: object
+                  properties:
+                    cause: {type: string}
+                    queued_at: {type: string, format: date-time}
+                    completed_at: {type: [string, "null"], format: date-time}
+                    outcome: {type: [string, "null"]}
+                    reason: {type: [string, "null"]}
+            required: [ordinal, size, layout, shards, repairs]
             additionalProperties: false
         next: {type: [integer, "null"]}
       required: [key, size, etag, modified, content_type, segment_count, segments, next]
@@ -156,5 +167,9 @@ components:
             present: only the header and footer were checked.
           enum: [verified, present, missing, corrupt, stale, unreachable, unknown]
         detail: {type: [string, "null"]}
-      required: [index, origin, status, detail]
+        last_verified:
+          type: [string, "null"]
+          format: date-time
+          description: When a deep scan or a heal last read the shard in full
+      required: [index, origin, status, detail, last_verified]
       additionalProperties: false

@@ -246,7 +246,9 @@ components:
             Why the origin is in safe mode, which blocks writes and deletes; otherwise null
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
+          items:
+            type: string
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing]
           description: Conditions that restrict the origin's use, independent of its health
       required:
         [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
@@ -352,7 +354,9 @@ components:
             Why the origin is in safe mode, which blocks writes and deletes; otherwise null
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
+          items:
+            type: string
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -588,9 +592,18 @@ components:
           enum: [healthy, degraded, unhealthy, unknown]
           description: Health without any override
         forced_until: {type: [string, "null"], format: date-time}
+        device:
+          type: object
+          description: The disk behind a local origin
+          properties:
+            smart: {type: string, enum: [passed, failing, unknown]}
+            io_errors: {type: [integer, "null"], description: "The kernel's counter, if readable"}
+            problems: {type: array, items: {type: string}}
         flags:
           type: array
-          items: {type: string, enum: [hung, full, read-only, misconfigured, draining, disabled]}
+          items:
+            type: string
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

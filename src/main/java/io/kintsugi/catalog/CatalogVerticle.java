@@ -30,6 +30,7 @@ import io.kintsugi.catalog.heal.HealClaimRepository;
 import io.kintsugi.catalog.heal.HealRequestCreator;
 import io.kintsugi.catalog.heal.HealRequestRepository;
 import io.kintsugi.catalog.heal.HealTaskCompleter;
+import io.kintsugi.catalog.heal.RepairHistoryQuery;
 import io.kintsugi.catalog.heal.RestripeRepository;
 import io.kintsugi.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.catalog.object.CommitBatcher;
@@ -69,6 +70,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
@@ -473,6 +475,11 @@ public final class CatalogVerticle extends VerticleBase {
 
   private static void registerHeals(CatalogDispatcher dispatcher, Database db, Database countDb) {
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(
+        CatalogRepairHistoryContract.GET_SEGMENT_HISTORY,
+        request -> RepairHistoryQuery.segmentHistory(db, request));
+    fenceChecked.handle(
+        CatalogRepairHistoryContract.GET_HEAL_BACKLOG, _ -> RepairHistoryQuery.backlog(countDb));
     var reports = new DamageReportRepository(db);
     var history = new UnitHistoryRepository(db.withAsyncCommit());
     fenceChecked.handle(

@@ -9,6 +9,7 @@ import io.kintsugi.cli.command.CatalogCommand;
 import io.kintsugi.cli.command.ChannelsCommand;
 import io.kintsugi.cli.command.CompletionCommand;
 import io.kintsugi.cli.command.DurabilityCommand;
+import io.kintsugi.cli.command.ExplainCommand;
 import io.kintsugi.cli.command.GcCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
@@ -28,6 +29,7 @@ import io.kintsugi.cli.command.ScanCommand;
 import io.kintsugi.cli.command.SilencesCommand;
 import io.kintsugi.cli.command.StatusCommand;
 import io.kintsugi.cli.command.SystemCommand;
+import io.kintsugi.cli.command.TasksCommand;
 import io.kintsugi.cli.command.TokensCommand;
 import io.kintsugi.cli.command.TreesCommand;
 import io.kintsugi.cli.command.UsersCommand;
@@ -65,6 +67,8 @@ final class CommandRegistry {
           HealCommand.class,
           PolicyCommand.class,
           RetentionCommand.class,
+          TasksCommand.class,
+          ExplainCommand.class,
           GcCommand.class,
           CacheCommand.class,
           UsersCommand.class,

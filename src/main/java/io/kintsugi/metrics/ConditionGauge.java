@@ -6,6 +6,7 @@ import java.util.Locale;
 enum ConditionGauge {
   ORIGIN_UP("1 if the origin responds and its marker is valid"),
   ORIGIN_USED_RATIO("Used fraction of the origin's capacity"),
+  ORIGIN_DEVICE_FAILING("1 if SMART data or kernel errors indicate a failing disk"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
   NODE_UP("1 if the node is alive"),
   CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),

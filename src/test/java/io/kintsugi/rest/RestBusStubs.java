@@ -66,6 +66,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
@@ -86,6 +89,7 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
@@ -381,6 +385,9 @@ public final class RestBusStubs {
 
   private void stubHeals() {
     stub(
+        CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
+        _ -> new HealBacklog(List.of(new CauseBacklog(HealCause.RESTRIPE, 4, 1, 2, null))));
+    stub(
         HealContract.GET_HEAL_STATS, _ -> new HealContract.HealStats(3, 2, 1, 0, 40, 1, 50, 9_000));
     stub(HealContract.REQUEST_HEAL, _ -> queued());
     stub(HealContract.GET_HEAL, _ -> healed());
@@ -622,7 +629,8 @@ public final class RestBusStubs {
         List.of(
             new HealthTransition(
                 AT, HealthStatus.UNKNOWN, HealthStatus.HEALTHY, "probe succeeded")),
-        List.of(new BreakerStats("read", "open", 16, 17, 18, 19, 20, AT)));
+        List.of(new BreakerStats("read", "open", 16, 17, 18, 19, 20, AT)),
+        DeviceHealth.UNKNOWN);
   }
 
   public static OriginState origin(String id, HealthStatus health, MarkerState marker) {

@@ -71,7 +71,8 @@ public final class OriginHealthContract {
       OperationStats operations,
       List<HealthError> lastErrors,
       List<HealthTransition> transitions,
-      List<BreakerStats> breakers) {
+      List<BreakerStats> breakers,
+      DeviceHealth device) {
     public OriginHealth {
       flags = List.copyOf(flags);
       lastErrors = List.copyOf(lastErrors);

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -30,6 +31,7 @@ public final class OriginHealthTracker {
   private final HealthMonitor monitor;
   private final LatencyWindow latency = new LatencyWindow();
   private final Runnable listener;
+  private DeviceHealth deviceHealth = DeviceHealth.UNKNOWN;
   private boolean publishScheduled;
   private Instant lastCheck = Instant.EPOCH;
 
@@ -76,6 +78,15 @@ public final class OriginHealthTracker {
   private void notifyListener() {
     publishScheduled = false;
     listener.run();
+  }
+
+  /// A failing disk stays in service. It is only flagged, so that it can be scanned and drained.
+  public void recordDeviceHealth(DeviceHealth health) {
+    boolean changed = health.problems().isEmpty() != deviceHealth.problems().isEmpty();
+    deviceHealth = health;
+    if (changed) {
+      publishLater();
+    }
   }
 
   public void markChecked() {
@@ -163,6 +174,9 @@ public final class OriginHealthTracker {
     var freeSpace = capabilities.freeSpace();
     var flags = capabilities.flags();
     flags.addAll(extraFlags);
+    if (!deviceHealth.problems().isEmpty()) {
+      flags.add(OriginState.DEVICE_FAILING);
+    }
     return new OriginState(
         liveConfig.id(),
         liveConfig.kind(),
@@ -219,6 +233,7 @@ public final class OriginHealthTracker {
         operations,
         monitor.errors(),
         monitor.transitions(),
-        breakers.stats());
+        breakers.stats(),
+        deviceHealth);
   }
 }

@@ -12,6 +12,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.origin.health.DeviceMonitor;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.registry.OriginInitializer;
 import io.kintsugi.origin.registry.OriginInitializer.Ownership;
@@ -44,6 +45,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final OriginInitializer initializer;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
   private final BackgroundThrottle throttle;
+  private final DeviceMonitor deviceMonitor;
   private DirectorySyncBatcher directorySync;
 
   /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
@@ -70,6 +72,7 @@ public final class ShardOrigin extends AbstractOrigin {
     directorySync = new DirectorySyncBatcher(this, driver);
     throttle = new BackgroundThrottle(env);
     throttle.start();
+    deviceMonitor = new DeviceMonitor(context, env, healthTracker::recordDeviceHealth);
   }
 
   /// Returns the function that a verification calls with the size of each read. Its result
@@ -194,6 +197,9 @@ public final class ShardOrigin extends AbstractOrigin {
     ownership = result;
     healthTracker.markChecked();
     var probe = result.probe();
+    if (result.isOwned() && probe != null && probe.device() != null) {
+      deviceMonitor.onProbe(probe.device(), result.incarnation());
+    }
     var reason = result.reason();
     if (result.isOwned() && reason == null && probe != null && !probe.hasObjects()) {
       // The marker just verified, so this is the correct disk and the directory was deleted.

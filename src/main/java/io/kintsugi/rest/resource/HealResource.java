@@ -9,6 +9,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
@@ -46,6 +49,7 @@ public final class HealResource {
         RestRoute.post("/admin/heal/request", this::submit),
         RestRoute.get("/admin/heal", this::list),
         RestRoute.get("/admin/heal/queue", _ -> queue()),
+        RestRoute.get("/admin/heal/backlog", _ -> backlog()),
         RestRoute.get("/admin/heal/{id}/status", handlerById(HealContract.GET_HEAL)),
         RestRoute.post("/admin/heal/{id}/cancel", handlerById(HealContract.CANCEL_HEAL)));
   }
@@ -132,6 +136,29 @@ public final class HealResource {
         : Future.succeededFuture(new HealTasks(List.of(), List.of()));
   }
 
+  private Future<RestResponse> backlog() {
+    return env.bus()
+        .request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
+        .map(backlog ->
+            RestResponse.data(
+                JsonObject.of(
+                    "causes",
+                    backlog.causes().stream().map(HealResource::backlogToJson).toList())));
+  }
+
+  private static JsonObject backlogToJson(CauseBacklog backlog) {
+    return new JsonObject()
+        .put("cause", label(backlog.cause()))
+        .put("open", backlog.open())
+        .put("running", backlog.running())
+        .put("completed_last_minute", backlog.completedLastMinute())
+        .put("reason", backlog.reason());
+  }
+
+  static String label(HealCause cause) {
+    return cause == HealCause.RESTRIPE ? "restripe" : cause.toString();
+  }
+
   private static JsonObject toJson(HealTaskSummary heal) {
     return new JsonObject()
         .put("task_id", heal.taskId())
@@ -141,7 +168,7 @@ public final class HealResource {
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
         .put("mode", heal.mode().toString())
-        .put("cause", heal.cause() == HealCause.RESTRIPE ? "restripe" : heal.cause().toString())
+        .put("cause", label(heal.cause()))
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));
   }

@@ -15,6 +15,10 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetSegmentHistory;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.Repair;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.SegmentHistory;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -35,6 +39,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to list, download, upload and delete the current version of objects, and to show
 /// the state of their shards.
@@ -210,6 +215,14 @@ public final class ObjectResource {
 
   private Future<JsonObject> inspect(Segment segment, boolean deep) {
     return env.bus()
+        .request(
+            CatalogRepairHistoryContract.GET_SEGMENT_HISTORY,
+            new GetSegmentHistory(segment.writeId()))
+        .compose(history -> inspect(segment, deep, history));
+  }
+
+  private Future<JsonObject> inspect(Segment segment, boolean deep, SegmentHistory history) {
+    return env.bus()
         .request(HealContract.INSPECT_SEGMENT, new InspectSegment(segment, deep))
         .map(result ->
             new JsonObject()
@@ -217,7 +230,30 @@ public final class ObjectResource {
                 .put("size", segment.sizeBytes())
                 .put("layout", JsonObject.of("k", segment.layout().k(), "m", segment.layout().m()))
                 .put(
-                    "shards", result.shards().stream().map(shard -> toJson(shard, deep)).toList()));
+                    "shards",
+                    result.shards().stream()
+                        .map(shard ->
+                            toJson(shard, deep).put("last_verified", lastVerified(shard, history)))
+                        .toList())
+                .put("repairs", history.repairs().stream().map(ObjectResource::toJson).toList()));
+  }
+
+  private static @Nullable String lastVerified(InspectedShard shard, SegmentHistory history) {
+    return history.verifications().stream()
+        .filter(
+            entry -> entry.index() == shard.index() && entry.originId().equals(shard.originId()))
+        .findFirst()
+        .map(entry -> ResponseEnvelope.time(entry.at()))
+        .orElse(null);
+  }
+
+  private static JsonObject toJson(Repair repair) {
+    return new JsonObject()
+        .put("cause", HealResource.label(repair.cause()))
+        .put("queued_at", ResponseEnvelope.time(repair.created()))
+        .put("completed_at", ResponseEnvelope.timeOrNull(repair.completed()))
+        .put("outcome", repair.outcome())
+        .put("reason", repair.reason());
   }
 
   private static JsonObject toJson(InspectedShard shard, boolean deep) {

@@ -101,6 +101,12 @@ final class OriginHealthResource {
         .put("forced_until", ResponseEnvelope.timeOrNull(health.forcedUntil()))
         .put("flags", new JsonArray(health.flags()))
         .put("reason", health.reason())
+        .put(
+            "device",
+            new JsonObject()
+                .put("smart", health.device().smart().label())
+                .put("io_errors", health.device().ioErrors())
+                .put("problems", health.device().problems()))
         .put("consecutive_failures", health.consecutiveFailures())
         .put("consecutive_successes", health.consecutiveSuccesses())
         .put("fall", health.fall())

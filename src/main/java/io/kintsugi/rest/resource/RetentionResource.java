@@ -21,7 +21,6 @@ import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -124,8 +123,8 @@ public final class RetentionResource {
     return RestResponse.data(
         new JsonObject()
             .put("state", label(report.state()))
-            .put("started_at", time(report.started()))
-            .put("ended_at", time(report.ended()))
+            .put("started_at", ResponseEnvelope.timeOrNull(report.started()))
+            .put("ended_at", ResponseEnvelope.timeOrNull(report.ended()))
             .put("buckets_done", report.bucketsDone())
             .put("buckets_total", report.bucketsTotal())
             .put("examined", report.examined())
@@ -157,10 +156,6 @@ public final class RetentionResource {
     if (millis != null) {
       json.put(name, DurationFormat.formatExact(millis));
     }
-  }
-
-  private static @Nullable String time(@Nullable Instant time) {
-    return time == null ? null : ResponseEnvelope.time(time);
   }
 
   private static String label(Enum<?> value) {

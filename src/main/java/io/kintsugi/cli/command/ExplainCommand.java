@@ -1,0 +1,91 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliException;
+import io.kintsugi.cli.QueryString;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.cli.output.UnitFormat;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi explain`: shows the location, state and history of an object's shards.
+@Command(
+    name = "explain",
+    mixinStandardHelpOptions = true,
+    description = "Checks an object's shards and shows their location and history.")
+public final class ExplainCommand extends Subcommand implements Callable<Integer> {
+  @Parameters(paramLabel = "BUCKET/KEY", description = "The object.")
+  private String object = "";
+
+  @Override
+  public Integer call() {
+    int slash = object.indexOf('/');
+    if (slash < 1 || slash == object.length() - 1) {
+      throw new CliException(
+          "INVALID_REQUEST", "Expected BUCKET/KEY, such as photos/a.jpg, not " + object);
+    }
+    var data = fetchAllSegments(object.substring(0, slash), object.substring(slash + 1));
+    return root()
+        .print(
+            data,
+            () -> {
+              out()
+                  .printf(
+                      "%s: %s, modified %s%n",
+                      object,
+                      UnitFormat.bytes(data.path("size").asLong()),
+                      data.path("modified").asText());
+              data.path("segments").forEach(this::printSegment);
+            });
+  }
+
+  private JsonNode fetchAllSegments(String bucket, String key) {
+    var path = "/api/v1/buckets/" + AdminApiClient.escape(bucket) + "/shards";
+    var all = (ObjectNode) api().get(path + new QueryString().add("key", key));
+    while (all.hasNonNull("next")) {
+      var page =
+          api()
+              .get(path + new QueryString().add("key", key).add("start", all.path("next").asInt()));
+      if (!page.path("modified").equals(all.path("modified"))
+          || !page.path("etag").equals(all.path("etag"))) {
+        throw new CliException(
+            "CONFLICT", object + " was overwritten during the check. Try again.");
+      }
+      page.path("segments").forEach(all.withArrayProperty("segments")::add);
+      all.set("next", page.path("next"));
+    }
+    return all;
+  }
+
+  private void printSegment(JsonNode segment) {
+    int k = segment.at("/layout/k").asInt();
+    out()
+        .printf(
+            "%nSegment %d: %s, layout %d+%d%n",
+            segment.path("ordinal").asInt(),
+            UnitFormat.bytes(segment.path("size").asLong()),
+            k,
+            segment.at("/layout/m").asInt());
+    var shards = new TextTable("SHARD", "ROLE", "ORIGIN", "STATE NOW", "LAST VERIFIED", "DETAIL");
+    for (var shard : segment.path("shards")) {
+      shards.row(
+          shard.path("index").asText(),
+          shard.path("index").asInt() < k ? "data" : "parity",
+          shard.path("origin").asText(),
+          shard.path("status").asText(),
+          shard.path("last_verified").asText("never"),
+          shard.path("detail").asText(""));
+    }
+    shards.print(out(), "  ");
+    if (segment.path("repairs").isEmpty()) {
+      out().println("  No repairs on record.");
+    } else {
+      out().println("  Repairs:");
+      TextTable.ofObjects(segment.path("repairs")).print(out(), "  ");
+    }
+  }
+}

@@ -1,0 +1,23 @@
+package io.kintsugi.contract.origin;
+
+import io.kintsugi.contract.model.LabeledEnum;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// What the kernel and the disk report about the device behind a local origin.
+///
+/// @param ioErrors the commands that ended in an error since the disk was attached; null if unknown
+/// @param problems why the disk is considered to be failing; empty if it is not, or unknown
+public record DeviceHealth(SmartStatus smart, @Nullable Long ioErrors, List<String> problems) {
+  public static final DeviceHealth UNKNOWN = new DeviceHealth(SmartStatus.UNKNOWN, null, List.of());
+
+  public enum SmartStatus implements LabeledEnum {
+    PASSED,
+    FAILING,
+    UNKNOWN
+  }
+
+  public DeviceHealth {
+    problems = List.copyOf(problems);
+  }
+}

@@ -1,0 +1,106 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.cli.CliResult;
+import io.kintsugi.rest.OpenApiValidator;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests `explain`, `tasks` and the device alert on a node whose `smartctl` reports a failing disk.
+@ExtendWith(NodeLogs.class)
+class DiagnosticsIT {
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+
+  @TempDir private static Path data;
+  @TempDir private static Path tools;
+  private static RunningNode node;
+
+  @BeforeAll
+  static void startNode() throws Exception {
+    var smartctl =
+        Files.writeString(
+            tools.resolve("smartctl"), "#!/bin/sh\necho '{\"smart_status\":{\"passed\":false}}'\n");
+    assertThat(smartctl.toFile().setExecutable(true)).isTrue();
+    node =
+        RunningNode.start(
+            data,
+            List.of("env", "PATH=" + tools + ":" + System.getenv("PATH")),
+            "--verticles",
+            AlertsIT.writeFastVerticles(tools).toString());
+    cli("buckets add photos --layout 2+1");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("photos", "2026/a.jpg", NodeS3Client.randomBytes(1, 1_000_000));
+    }
+    node.rest().awaitFullRedundancy();
+  }
+
+  @AfterAll
+  static void stopNode() {
+    node.close();
+  }
+
+  private static CliResult cli(String command) {
+    var result = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
+    assertThat(result.code()).as("%s: %s", command, result).isZero();
+    return result;
+  }
+
+  @Test
+  void explainAndTasksFollowShardFromLossToRepair() throws Exception {
+    cli("policy heal --set auto_heal_enabled=false");
+    Files.delete(new NodeShardFiles(data).shards("photos", "2026/a.jpg").getFirst());
+    assertThat(cli("explain photos/2026/a.jpg").out()).contains("layout 2+1", "missing", "parity");
+
+    node.rest().awaitScan(node.rest().startScan("Deep"));
+    assertThat(cli("tasks").out())
+        .contains("auto/scan", "1 segments queued", "auto_heal_enabled is false");
+
+    cli("policy heal --set auto_heal_enabled=true");
+    await().atMost(TIMEOUT).until(() -> !cli("tasks").out().contains("auto/scan"));
+    assertThat(cli("explain photos/2026/a.jpg").out())
+        .contains("Repairs:", "healed")
+        .doesNotContain("missing", "never");
+    new OpenApiValidator(new JsonObject(node.rest().text("/openapi.json")))
+        .assertConforms(
+            "GET",
+            "/api/v1/buckets/{name}/shards",
+            200,
+            new JsonObject(node.rest().text("/api/v1/buckets/photos/shards?key=2026/a.jpg")));
+  }
+
+  @Test
+  void tasksPausesAndCancelsScan() throws Exception {
+    cli("policy scan --set bandwidth_limit_mbps=1");
+    cli("buckets add large --layout 2+1");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("large", "k", new byte[10_000_000]);
+    }
+    var id = node.rest().startScan("Deep");
+
+    cli("tasks pause " + id);
+    assertThat(cli("tasks").out()).containsPattern(id + " +scan +paused");
+    cli("tasks cancel " + id);
+    assertThat(cli("tasks").out()).doesNotContain(id + " ");
+    cli("policy scan --set bandwidth_limit_mbps=1000");
+  }
+
+  @Test
+  void failingDiskRaisesAlertThatSuggestsDrain() throws Exception {
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> cli("alerts list --json").out().contains("kintsugi origins drain disk-1"));
+    assertThat(cli("origins health disk-1").out())
+        .contains("device-failing", "self-assessment failed");
+  }
+}
