@@ -14,24 +14,28 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Starts automatic scans: periodically, after an origin has been replaced, and when data
-/// approaches its maximum verification age.
+/// Starts automatic scans: periodically, after an origin has been replaced or its device starts to
+/// fail, and when data approaches its maximum verification age.
 final class AutoScanScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(AutoScanScheduler.class);
 
   private final RuntimeEnvironment env;
   private final ScanCoordinator coordinator;
   private final Map<String, String> incarnations = new HashMap<>();
+  private final Set<String> failingDevices = new HashSet<>();
   private @Nullable Instant lastFullScanEnded;
   private boolean starting;
   private boolean replacementScanDue;
   private boolean verificationDue;
+  private boolean deviceScanDue;
 
   AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator coordinator) {
     this.env = env;
@@ -43,7 +47,16 @@ final class AutoScanScheduler {
   void restore(ScanHistory.LastFullScan last, List<OriginState> origins) {
     last.incarnations().forEach(incarnations::putIfAbsent);
     origins.forEach(this::detectReplacement);
+    origins.forEach(this::detectFailingDevice);
     lastFullScanEnded = last.ended();
+  }
+
+  void detectFailingDevice(OriginState origin) {
+    if (!origin.deviceFailing()) {
+      failingDevices.remove(origin.id());
+    } else if (DamageClassifier.hasValidMarker(origin) && failingDevices.add(origin.id())) {
+      deviceScanDue = true;
+    }
   }
 
   void onVerificationDue() {
@@ -107,6 +120,11 @@ final class AutoScanScheduler {
         replacementScanDue
             ? AutoScanPolicy.afterOriginReplaced()
             : AutoScanPolicy.periodicScanIfDue(policies.scan(), ended, now, openScans, random);
+    if (due == null && deviceScanDue) {
+      due =
+          AutoScanPolicy.selectiveScanUnlessOpen(
+              ScanSpec.Trigger.DEVICE_FAILING, Priority.HIGH, openScans);
+    }
     if (due == null && verificationDue) {
       verificationDue = false;
       due =
@@ -127,8 +145,10 @@ final class AutoScanScheduler {
             due.spec().isFullScan()
                 ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes())
                 : coordinator.createScan(due.spec(), due.priority(), 0, 0))
-        .onSuccess(_ ->
-            replacementScanDue = replacementScanDue && cause != ScanSpec.Trigger.ORIGIN_REPLACED)
+        .onSuccess(_ -> {
+          replacementScanDue &= cause != ScanSpec.Trigger.ORIGIN_REPLACED;
+          deviceScanDue &= cause != ScanSpec.Trigger.DEVICE_FAILING;
+        })
         .onFailure(failure ->
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(failure).code())

@@ -244,6 +244,7 @@ final class ScanCoordinator {
   }
 
   private void onOriginChanged(OriginState origin) {
+    autoScheduler.detectFailingDevice(origin);
     if (autoScheduler.detectReplacement(origin)) {
       startAutoScanIfDue();
     }
@@ -357,13 +358,19 @@ final class ScanCoordinator {
       case FULL -> unitLister.plan(spec, checkpoint, currentPolicies.scan().priorityBuckets());
       case INCREMENTAL, TARGETED -> new SegmentRangePlanner(env).plan(spec, checkpoint);
       case SMART ->
-          spec.cause() == ScanSpec.Trigger.VERIFICATION_AGE
-              ? new VerificationAgePlanner(env)
-                  .measure(currentPolicies.scan())
-                  .map(ages ->
-                      ScanStateMachine.startRanked(
-                          checkpoint, VerificationAgePlanner.dueUnits(ages)))
-              : new SmartScanPlanner(env).plan(spec, checkpoint);
+          switch (spec.cause()) {
+            case VERIFICATION_AGE ->
+                new VerificationAgePlanner(env)
+                    .measure(currentPolicies.scan())
+                    .map(ages ->
+                        ScanStateMachine.startRanked(
+                            checkpoint, VerificationAgePlanner.dueUnits(ages)));
+            case DEVICE_FAILING ->
+                new SmartScanPlanner(env)
+                    .planFailingDevices(
+                        spec, checkpoint, currentPolicies.scan().defaultScanIntervalMillis());
+            default -> new SmartScanPlanner(env).plan(spec, checkpoint);
+          };
     };
   }
 

@@ -179,6 +179,32 @@ class DashboardIT {
   }
 
   @Test
+  void formsStartTargetedScanAndSaveScanPolicy() {
+    open("tasks");
+    browser.click("Scan now");
+    browser.awaitText("select[name=type]", "Targeted");
+    browser.driver().findElement(By.name("type")).sendKeys("Targeted");
+    browser.type("input[name=bucket]", "photos");
+    browser.click("Start scan");
+    browser.awaitText(".toasts", "Scan started");
+    assertThat(
+            admin("GET", "/admin/scan", null)
+                .getJsonArray("scans")
+                .getJsonObject(0)
+                .getString("strategy"))
+        .isEqualTo("Targeted");
+
+    open("policies");
+    browser.type("input[name=max_verification_age]", "photos=30d", Keys.ENTER);
+    browser.awaitText(".toasts", "Scan policy saved");
+    assertThat(
+            admin("GET", "/admin/policy/scan", null)
+                .getJsonObject("max_verification_age")
+                .fieldNames())
+        .containsExactly("photos");
+  }
+
+  @Test
   void everyPageLoadsWithoutErrors() {
     browser.takeConsoleErrors();
     Map.of(

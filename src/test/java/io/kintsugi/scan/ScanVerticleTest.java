@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObjects;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistories;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
@@ -635,6 +636,26 @@ class ScanVerticleTest {
     var batch = next(batches);
     assertThat(batch.objects()).hasSize(3);
     assertThat(batch.omitted()).isEqualTo(2);
+  }
+
+  @Test
+  @DisplayName("A15: a failing device is deep-scanned once, ahead of other scans")
+  void scansFailingDeviceFirst() throws Exception {
+    var bus = services.env().bus();
+    bus.handle(
+        CatalogScanSelectionContract.GET_UNIT_HISTORY,
+        _ -> Future.succeededFuture(new UnitHistories(List.of())));
+    flipBit(store("photos", 1), 3, 20_000);
+    deploy();
+    var disk = services.origins.disk("disk-d");
+    disk.deviceFailing = true;
+    bus.publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    var status = call(ScanContract.GET_SCAN, new ScanId(next(ended).scanId()));
+    assertThat(status.priority()).isEqualTo(Priority.HIGH);
+    assertThat(services.origins.partitionChecks).hasSize(1);
+    assertThat(damages()).map(Damage::originId).containsExactly("disk-d");
+    bus.publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    assertThat(ended.poll(1_500, MILLISECONDS)).isNull();
   }
 
   private void publishChanges(

@@ -14,6 +14,7 @@ import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +53,7 @@ public final class InMemoryDisk {
   public volatile boolean down;
 
   public volatile boolean draining;
+  public volatile boolean deviceFailing;
 
   /// Fails shard reads, while verification still succeeds.
   public volatile boolean unreadable;
@@ -91,7 +93,18 @@ public final class InMemoryDisk {
         Instant.EPOCH,
         null,
         null,
-        draining ? List.of(OriginState.DRAINING) : List.of());
+        flags());
+  }
+
+  private List<String> flags() {
+    var flags = new ArrayList<String>();
+    if (draining) {
+      flags.add(OriginState.DRAINING);
+    }
+    if (deviceFailing) {
+      flags.add(OriginState.DEVICE_FAILING);
+    }
+    return flags;
   }
 
   ShardFinding verify(String name, @Nullable PackLocation packed, VerifyDepth depth) {

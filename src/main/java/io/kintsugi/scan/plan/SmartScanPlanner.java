@@ -21,6 +21,7 @@ import io.kintsugi.scan.task.ScanStateMachine;
 import io.kintsugi.scan.task.ScanUnit;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
@@ -51,6 +52,35 @@ public final class SmartScanPlanner {
                     ScanStateMachine.startRanked(checkpoint, sample(spec, checkpoint, inventory))));
   }
 
+  /// Plans all units on failing devices, oldest first. Skips those scanned within `recentMillis`,
+  /// so that restarts do not strain a failing disk with repeated scans.
+  public Future<ScanStateMachine.Scanning> planFailingDevices(
+      ScanSpec spec, ScanCheckpoint saved, long recentMillis) {
+    return withWatermark(saved)
+        .compose(checkpoint ->
+            env.bus()
+                .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+                .compose(pool ->
+                    listUnits(
+                        spec, pool.origins().stream().filter(OriginState::deviceFailing).toList()))
+                .map(inventory -> {
+                  var cutoff =
+                      Objects.requireNonNull(checkpoint.watermark()).minusMillis(recentMillis);
+                  var units =
+                      inventory.units().stream()
+                          .filter(unit ->
+                              unit.history().verified() == null || unit.verified().isBefore(cutoff))
+                          .sorted(Comparator.comparing(Candidate::verified))
+                          .map(SmartScanPlanner::toUnit)
+                          .toList();
+                  return ScanStateMachine.startRanked(checkpoint, units);
+                }));
+  }
+
+  private static ScanUnit toUnit(Candidate candidate) {
+    return ScanUnit.onOrigin(candidate.originId(), candidate.history().unit());
+  }
+
   private Future<ScanCheckpoint> withWatermark(ScanCheckpoint saved) {
     return saved.started()
         ? Future.succeededFuture(saved)
@@ -75,7 +105,7 @@ public final class SmartScanPlanner {
             !Boolean.FALSE.equals(parameters.favorUnscanned()),
             env.clock().instant())
         .select(Math.max(0, size - finished), env.random()).stream()
-            .map(unit -> ScanUnit.onOrigin(unit.originId(), unit.history().unit()))
+            .map(SmartScanPlanner::toUnit)
             .toList();
   }
 

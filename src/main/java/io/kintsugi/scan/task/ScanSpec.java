@@ -35,7 +35,9 @@ public record ScanSpec(
     @JsonProperty("replace")
     ORIGIN_REPLACED,
     @JsonProperty("verification_age")
-    VERIFICATION_AGE
+    VERIFICATION_AGE,
+    @JsonProperty("device_failing")
+    DEVICE_FAILING
   }
 
   public ScanSpec {
