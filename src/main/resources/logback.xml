@@ -15,4 +15,6 @@
   <!-- PeerMonitor reports unreachable nodes once, instead of at every connection attempt. -->
   <logger name="com.hazelcast" level="error"/>
   <logger name="io.vertx.core.eventbus.impl.clustered" level="error"/>
+  <!-- The analytics worker reports storage failures and membership changes itself. -->
+  <logger name="org.apache.ratis" level="error"/>
 </configuration>

@@ -243,7 +243,7 @@ paths:
           schema: {type: string}
         - name: period
           in: query
-          description: At most 24h
+          description: At most 400d
           schema: {type: string, default: 1h}
         - {name: points, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 120}}
         - name: rate

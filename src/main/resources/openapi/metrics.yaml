@@ -11,7 +11,7 @@ paths:
       parameters:
         - name: period
           in: query
-          description: Time window; default 1h, maximum 24h
+          description: Time window; default 1h, maximum 400d
           schema: {$ref: "#/components/schemas/Duration", default: "1h"}
         - name: metrics
           in: query
@@ -51,6 +51,21 @@ paths:
             text/plain: {schema: {type: string}}
 
   /metrics:
+    post:
+      operationId: insertMetric
+      summary: Store one sample, or a batch under "metrics" as for /metrics/batch
+      description: A request that repeats a recent Idempotency-Key header is not stored again.
+      tags: [analytics]
+      x-permission: metrics:write
+      x-rate-limit: control
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/SampleInput"}}
+      responses:
+        "200":
+          description: Stored by a majority of each partition's replicas
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/SamplesInserted"}}
     get:
       operationId: getMetrics
       summary: Alias of /metrics/prometheus

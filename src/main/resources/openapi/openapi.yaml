@@ -26,6 +26,7 @@ x-includes:
   - policy.yaml
   - retention.yaml
   - metrics.yaml
+  - analytics.yaml
   - alerts.yaml
   - buckets.yaml
   - objects.yaml

@@ -403,6 +403,10 @@ final class KintsugiNode {
       case "alert", "backup" ->
           json.put("postgresFile", postgresFile(config).toString())
               .put("keyFile", keyFile(config).toString());
+      case "worker" ->
+          // The delay keeps the loading of DuckDB from competing with the rest of the startup.
+          json.put("directory", config.dataDir().resolve("analytics").toString())
+              .put("startDelayMillis", 2_000);
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())

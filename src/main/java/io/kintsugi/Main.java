@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.config.AnalyticsOptions;
 import io.kintsugi.config.CertsCommand;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
@@ -40,6 +41,9 @@ public final class Main {
     var command = args.length == 0 || args[0].startsWith("-") ? "" : args[0];
     if (command.equals("certs")) {
       return new CommandLine(new CertsCommand()).execute(Arrays.copyOfRange(args, 1, args.length));
+    }
+    if (command.equals("control") || command.equals("worker")) {
+      return runAnalytics(command, Arrays.copyOfRange(args, 1, args.length));
     }
     boolean checkOnly = command.equals("config");
     if (checkOnly && (args.length == 1 || !args[1].equals("check"))) {
@@ -87,6 +91,24 @@ public final class Main {
       System.err.println("kintsugi: " + e.getMessage());
       return 1;
     }
+  }
+
+  private static int runAnalytics(String role, String[] args) throws InterruptedException {
+    var options = new AnalyticsOptions();
+    try {
+      var commandLine = new CommandLine(options).setCommandName("kintsugi " + role);
+      if (CommandLine.printHelpIfRequested(commandLine.parseArgs(args))) {
+        return 0;
+      }
+      var config = options.resolve(role.equals("worker"), System.getenv());
+      exitWithParent(System.getenv());
+      System.out.println("ready http=" + AnalyticsProcess.start(config));
+    } catch (RuntimeException e) {
+      System.err.println("kintsugi: " + e.getMessage());
+      return e instanceof CommandLine.ParameterException ? 2 : 1;
+    }
+    new CountDownLatch(1).await();
+    return 0;
   }
 
   /// Exits when the process given by KINTSUGI_PARENT exits, so demos and tests do not leak nodes.

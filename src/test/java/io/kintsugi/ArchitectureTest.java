@@ -51,6 +51,7 @@ class ArchitectureTest {
           "access",
           "metrics",
           "alert",
+          "analytics",
           "member",
           "federation",
           "rest",
@@ -142,7 +143,11 @@ class ArchitectureTest {
         .resideInAnyPackage(FEATURE_PACKAGES)
         .and()
         .resideOutsideOfPackages(
-            BASE + ".catalog..", BASE + ".access..", BASE + ".alert..", BASE + ".backup..")
+            BASE + ".catalog..",
+            BASE + ".access..",
+            BASE + ".alert..",
+            BASE + ".backup..",
+            BASE + ".analytics..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(

@@ -309,6 +309,7 @@ public final class CatalogVerticle extends VerticleBase {
     var db = new Database(pool, dispatcher.env(), new CatalogRollbackDetector());
     var leases = new LeaseRepository(db, dispatcher.env().bus(), lease.toMillis());
     dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, leases::acquire);
+    dispatcher.handle(CatalogLeaseContract.ACQUIRE_PERMANENT_LEASE, leases::acquirePermanently);
     dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, leases::release);
     var nodes = new NodeRepository(db);
     dispatcher.handle(CatalogNodeContract.RENEW_NODE, nodes::renew);

@@ -33,6 +33,7 @@ import io.kintsugi.cli.command.TasksCommand;
 import io.kintsugi.cli.command.TokensCommand;
 import io.kintsugi.cli.command.TreesCommand;
 import io.kintsugi.cli.command.UsersCommand;
+import io.kintsugi.cli.command.WorkersCommand;
 import io.kintsugi.cli.demo.DemoCommand;
 import io.kintsugi.cli.mount.MountCommand;
 import io.kintsugi.cli.mount.UnmountCommand;
@@ -52,6 +53,7 @@ final class CommandRegistry {
           HealthCommand.class,
           DurabilityCommand.class,
           MetricsCommand.class,
+          WorkersCommand.class,
           AlertsCommand.class,
           RulesCommand.class,
           SilencesCommand.class,

@@ -190,10 +190,38 @@ public final class NodeMembership {
     if (cluster == null) {
       return builder.with(options).build();
     }
+    return join(builder, options, cluster, requireNonNull(certificates), config.node());
+  }
+
+  /// Joins a cluster that has no database. Its members exchange messages only with those that have
+  /// the same `clusterId`.
+  public static Vertx joinWithoutDatabase(ClusterConfig cluster, String node, String clusterId) {
+    var certificates = ClusterCertificates.load(cluster.certificatesDir());
+    var vertx = join(Vertx.builder(), new VertxOptions(), cluster, certificates, node);
+    var router = ClusterRouter.of(vertx);
+    router.start(node, cluster.peerTimeout()).await();
+    var members = router.surveyMembers().await();
+    if (members.stream().anyMatch(member -> node.equals(member.node()))) {
+      throw new StartupException("Cannot start " + node + ": a process with this name is running");
+    }
+    if (!members.isEmpty() && members.stream().allMatch(member -> member.node() == null)) {
+      LOG.warn(
+          "No other member answers yet; check that all have the same token or certificate authority");
+    }
+    router.admit(clusterId).await();
+    return vertx;
+  }
+
+  private static Vertx join(
+      VertxBuilder builder,
+      VertxOptions options,
+      ClusterConfig cluster,
+      ClusterCertificates certificates,
+      String node) {
     try {
       return builder
-          .with(options.setEventBusOptions(busOptions(cluster, requireNonNull(certificates))))
-          .withClusterManager(new HazelcastMembership(cluster, config.node()))
+          .with(options.setEventBusOptions(busOptions(cluster, certificates)))
+          .withClusterManager(new HazelcastMembership(cluster, node))
           .buildClustered()
           .await();
     } catch (Exception e) {

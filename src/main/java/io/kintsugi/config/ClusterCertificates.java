@@ -1,26 +1,36 @@
 package io.kintsugi.config;
 
+import io.kintsugi.core.Secret;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.SecureRandom;
+import java.security.interfaces.ECPublicKey;
 import java.security.spec.ECGenParameterSpec;
+import java.security.spec.ECPoint;
+import java.security.spec.ECPrivateKeySpec;
+import java.security.spec.ECPublicKeySpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Date;
 import java.util.List;
+import javax.crypto.SecretKeyFactory;
+import javax.crypto.spec.PBEKeySpec;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.asn1.x9.ECNamedCurveTable;
 import org.bouncycastle.cert.X509v3CertificateBuilder;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
@@ -35,6 +45,7 @@ public record ClusterCertificates(
   private static final Duration VALIDITY = Duration.ofDays(3650);
   private static final Duration CLOCK_SKEW_ALLOWANCE = Duration.ofDays(1);
   private static final int SERIAL_BITS = 127;
+  private static final int DERIVATION_ITERATIONS = 200_000;
 
   /// Reads a node's directory. Throws [StartupException] if its peers would reject the certificate.
   public static ClusterCertificates load(Path directory) {
@@ -69,7 +80,7 @@ public record ClusterCertificates(
     try {
       Files.createDirectories(directory);
       if (Files.notExists(directory.resolve("ca.pem"))) {
-        createAuthority(directory);
+        createAuthority(directory, generateKeys(), newSerial().toString(16));
       }
       var authority = read(directory, "ca");
       for (var node : nodes) {
@@ -83,10 +94,42 @@ public record ClusterCertificates(
     }
   }
 
-  private static void createAuthority(Path directory)
+  /// Issues a node's certificate from an authority whose key is derived from a shared secret, so
+  /// that all processes that know the secret trust each other.
+  public static void derive(Path directory, String node, Secret secret) {
+    try {
+      var stretched =
+          SecretKeyFactory.getInstance("PBKDF2WithHmacSHA256")
+              .generateSecret(
+                  new PBEKeySpec(
+                      secret.reveal().toCharArray(),
+                      "kintsugi cluster authority".getBytes(StandardCharsets.UTF_8),
+                      DERIVATION_ITERATIONS,
+                      256))
+              .getEncoded();
+      var curve = ECNamedCurveTable.getByName("secp256r1");
+      var scalar = new BigInteger(1, stretched).mod(curve.getN());
+      var point = curve.getG().multiply(scalar).normalize();
+      var parameters = ((ECPublicKey) generateKeys().getPublic()).getParams();
+      var publicPoint =
+          new ECPoint(
+              point.getAffineXCoord().toBigInteger(), point.getAffineYCoord().toBigInteger());
+      var factory = KeyFactory.getInstance("EC");
+      var keys =
+          new KeyPair(
+              factory.generatePublic(new ECPublicKeySpec(publicPoint, parameters)),
+              factory.generatePrivate(new ECPrivateKeySpec(scalar, parameters)));
+      createAuthority(Files.createDirectories(directory), keys, "of a shared secret");
+      issue(directory, List.of(node));
+      Files.delete(directory.resolve("ca.key"));
+    } catch (IOException | GeneralSecurityException | OperatorCreationException e) {
+      throw new StartupException("Cannot issue certificates in " + directory + ": " + e, e);
+    }
+  }
+
+  private static void createAuthority(Path directory, KeyPair keys, String id)
       throws IOException, GeneralSecurityException, OperatorCreationException {
-    var keys = generateKeys();
-    var name = new X500Name("O=Kintsugi, CN=Cluster " + newSerial().toString(16));
+    var name = new X500Name("O=Kintsugi, CN=Cluster " + id);
     var builder =
         builder(name, name, keys.getPublic())
             .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))

@@ -119,7 +119,7 @@ final class ClusterOptions {
     return port;
   }
 
-  private static InetAddress resolvePrivateAddress(String host) {
+  static InetAddress resolvePrivateAddress(String host) {
     try {
       for (var candidate : InetAddress.getAllByName(host)) {
         if (isPrivate(candidate)) {
@@ -165,7 +165,7 @@ final class ClusterOptions {
     return new ClusterConfig.StaticPeers(entries);
   }
 
-  private static Duration parseTimeout(String text) {
+  static Duration parseTimeout(String text) {
     var timeout = Duration.ofMillis(DurationFormat.parseMillis(text).orElse(0));
     if (timeout.compareTo(MIN_PEER_TIMEOUT) < 0) {
       throw new StartupException(

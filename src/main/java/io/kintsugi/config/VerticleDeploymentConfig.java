@@ -63,6 +63,8 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "cache",
           "scan",
           "heal",
+          "control",
+          "worker",
           "metrics",
           "alert",
           "retention",

@@ -77,7 +77,7 @@ public final class MetricsContract {
   public record ScrapeResult(String text) {}
 
   /// Queries metrics over a period that ends now. Fails with VALIDATION_ERROR for an unknown name
-  /// or a period outside 1 ms to 24 h.
+  /// or a period outside 1 ms to 400 days.
   ///
   /// @param metrics metric names, with or without unit suffix; empty selects all
   public record QueryMetrics(long periodMillis, List<String> metrics) {
@@ -115,7 +115,7 @@ public final class MetricsContract {
   ///
   /// @param metric a Prometheus name, with or without the `kintsugi_` prefix
   /// @param labels labels that a series must all have
-  /// @param periodMillis at most 24 hours
+  /// @param periodMillis at most 400 days
   /// @param maxPoints 1 to 1,000; adjacent samples are averaged to fit
   /// @param rate whether to return a counter's increase per second instead of its value
   public record QuerySeries(

@@ -23,7 +23,7 @@ final class MetricsResponseBuilder {
       QueryMetrics query, double[] currentValues, MetricsHistory history, Instant end) {
     long retentionMillis = MetricsHistory.RETENTION.toMillis();
     if (query.periodMillis() < 1 || query.periodMillis() > retentionMillis) {
-      throw invalid("period", "must be from 1ms to 24h, the metrics retention period");
+      throw invalid("period", "must be from 1ms to 400d, the metrics retention period");
     }
     var start = end.minus(Duration.ofMillis(query.periodMillis()));
     var values = new ArrayList<MetricValue>();

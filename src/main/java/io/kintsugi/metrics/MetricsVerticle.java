@@ -1,8 +1,6 @@
 package io.kintsugi.metrics;
 
 import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.MetricsContract.MetricValues;
-import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.ScrapeResult;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -15,15 +13,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
 public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
+  private static final long HISTORY_MILLIS = 60_000;
+  private static final long FINAL_FLUSH_SECONDS = 2;
   private static final long SNAPSHOT_MILLIS = 30_000;
 
   private @Nullable PrometheusExporter exporter;
+  private @Nullable HistoryRecorder historyRecorder;
 
   @Override
   public Future<?> start() {
@@ -47,13 +49,28 @@ public final class MetricsVerticle extends VerticleBase {
         MetricsContract.SCRAPE,
         request ->
             Future.succeededFuture(new ScrapeResult(prometheus.scrape(request.componentHealth()))));
-    bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
+    var historyInterval = Duration.ofMillis(config().getLong("historyMillis", HISTORY_MILLIS));
+    var recorder = new HistoryRecorder(env);
+    historyRecorder = recorder;
+    var stored = new StoredHistory(env, recorder, historyInterval);
+    var userMetrics = new UserMetrics(env);
+    env.every(historyInterval, () -> recorder.flush().onComplete(_ -> userMetrics.refreshNames()));
+    env.every(
+        historyInterval.multipliedBy(5), new FillForecast(env, prometheus.registry())::refresh);
+    bus.handle(
+        MetricsContract.QUERY_METRICS, query -> stored.query(query, collector.sample(), history));
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
     conditions.start();
-    var series = new SeriesRequestHandler(env, conditions);
+    var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
     series.register();
-    env.every(sampleInterval, () -> series.record(prometheus.scrape(Map.of())));
+    env.every(
+        sampleInterval,
+        () -> {
+          var samples = ExpositionParser.parse(prometheus.scrape(Map.of()));
+          series.record(samples);
+          recorder.record(samples);
+        });
     var directory = config().getString("catalogDirectory");
     if (directory != null) {
       var path = Path.of(directory);
@@ -62,15 +79,6 @@ public final class MetricsVerticle extends VerticleBase {
     }
     env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
     return bus.registered();
-  }
-
-  private static Future<MetricValues> query(
-      RuntimeEnvironment env,
-      MetricsCollector collector,
-      MetricsHistory history,
-      QueryMetrics query) {
-    return Future.succeededFuture(
-        MetricsResponseBuilder.build(query, collector.sample(), history, env.clock().instant()));
   }
 
   private static SubsystemStatus status(RuntimeEnvironment env, MetricsCollector collector) {
@@ -89,6 +97,8 @@ public final class MetricsVerticle extends VerticleBase {
     if (exporter != null) {
       exporter.close();
     }
-    return Future.succeededFuture();
+    return historyRecorder == null
+        ? Future.succeededFuture()
+        : historyRecorder.flush().timeout(FINAL_FLUSH_SECONDS, TimeUnit.SECONDS).otherwiseEmpty();
   }
 }

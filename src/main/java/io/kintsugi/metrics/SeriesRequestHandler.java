@@ -3,10 +3,15 @@ package io.kintsugi.metrics;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregatedSeries;
 import io.kintsugi.contract.MetricsContract.MetricNames;
+import io.kintsugi.contract.MetricsContract.QuerySeries;
+import io.kintsugi.contract.MetricsContract.SeriesList;
+import io.kintsugi.contract.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.MetricsContract.SeriesValue;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,31 +23,53 @@ final class SeriesRequestHandler {
   private final RuntimeEnvironment env;
   private final ConditionCollector conditions;
   private final SeriesStore store = new SeriesStore();
+  private final StoredHistory stored;
+  private final UserMetrics userMetrics;
   private boolean full;
 
-  SeriesRequestHandler(RuntimeEnvironment env, ConditionCollector conditions) {
+  SeriesRequestHandler(
+      RuntimeEnvironment env,
+      ConditionCollector conditions,
+      StoredHistory stored,
+      UserMetrics userMetrics) {
+    this.stored = stored;
+    this.userMetrics = userMetrics;
     this.env = env;
     this.conditions = conditions;
   }
 
   void register() {
     var bus = env.bus();
-    bus.handle(MetricsContract.LIST_METRIC_NAMES, _ -> Future.succeededFuture(names()));
-    bus.handle(
-        MetricsContract.QUERY_SERIES,
-        query -> Future.succeededFuture(store.query(query, env.clock().millis())));
+    bus.handle(MetricsContract.LIST_METRIC_NAMES, _ -> userMetrics.refreshNames().map(this::names));
+    bus.handle(MetricsContract.QUERY_SERIES, this::query);
     bus.handle(
         MetricsContract.AGGREGATE_SERIES,
         request ->
-            Future.succeededFuture(
-                new AggregatedSeries(
-                    request.selectors().stream().map(store::aggregate).toList(),
-                    conditions.resources())));
+            Future.all(request.selectors().stream().map(this::aggregate).toList())
+                .map(values ->
+                    new AggregatedSeries(
+                        values.<List<SeriesValue>>list(), conditions.resources())));
   }
 
-  /// Records one scrape in the Prometheus text format.
-  void record(String exposition) {
-    int dropped = store.add(env.clock().millis(), ExpositionParser.parse(exposition));
+  private Future<SeriesList> query(QuerySeries query) {
+    var inMemory = store.query(query, env.clock().millis());
+    return isUserMetric(query.metric()) ? userMetrics.query(query) : stored.extend(query, inMemory);
+  }
+
+  private Future<List<SeriesValue>> aggregate(SeriesSelector selector) {
+    return isUserMetric(selector.metric())
+        ? userMetrics.aggregate(selector)
+        : Future.succeededFuture(store.aggregate(selector));
+  }
+
+  /// The node's own metrics take precedence, so that stored samples cannot affect built-in rules.
+  private boolean isUserMetric(String name) {
+    return userMetrics.contains(name)
+        && !names(Set.of()).names().contains(HistoryRecorder.withoutPrefix(name));
+  }
+
+  void record(List<MetricSample> samples) {
+    int dropped = store.add(env.clock().millis(), samples);
     if (dropped > 0 && !full) {
       LOG.warn(
           "Series history is full; new series are hidden from rules and charts limit={} dropped={}",
@@ -53,9 +80,11 @@ final class SeriesRequestHandler {
   }
 
   /// Includes declared metrics that have no value yet.
-  private MetricNames names() {
+  private MetricNames names(Set<String> userDefined) {
     var names = new TreeSet<>(store.names());
     names.addAll(MetricDefinition.names());
+    names.addAll(userDefined);
+    names.add(FillForecast.METRIC);
     Arrays.stream(ConditionGauge.values()).map(ConditionGauge::metricName).forEach(names::add);
     return new MetricNames(List.copyOf(names));
   }

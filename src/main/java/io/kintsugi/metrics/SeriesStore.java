@@ -34,7 +34,7 @@ final class SeriesStore {
   private static final int COARSE_SLOTS = 290;
   private static final int COARSE_STEP = 30;
   private static final int MAX_POINTS = 1_000;
-  private static final int MAX_CHART_SERIES = 100;
+  static final int MAX_CHART_SERIES = 100;
 
   private static final class StoredSeries {
     final Map<String, String> labels;
@@ -203,8 +203,8 @@ final class SeriesStore {
   }
 
   SeriesList query(QuerySeries query, long nowMillis) {
-    if (query.periodMillis() < 1 || query.periodMillis() > RETENTION_MILLIS) {
-      throw invalid("period", "must be from 1ms to 24h");
+    if (query.periodMillis() < 1 || query.periodMillis() > StoredHistory.RETENTION.toMillis()) {
+      throw invalid("period", "must be from 1ms to 400d");
     }
     if (query.maxPoints() < 1 || query.maxPoints() > MAX_POINTS) {
       throw invalid("points", "must be from 1 to " + MAX_POINTS);

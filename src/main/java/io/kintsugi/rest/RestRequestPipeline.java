@@ -305,7 +305,7 @@ final class RestRequestPipeline {
               });
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
-        end(response, "application/octet-stream", bytes);
+        end(response, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);
       }
       case RestResponse.Stream(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);

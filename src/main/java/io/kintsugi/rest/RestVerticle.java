@@ -1,7 +1,13 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.analytics.AggregateResource;
+import io.kintsugi.rest.analytics.IngestResource;
+import io.kintsugi.rest.analytics.WorkerExposition;
+import io.kintsugi.rest.analytics.WorkerResource;
 import io.kintsugi.rest.events.EventGateway;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.ApiOperation;
@@ -33,6 +39,7 @@ import io.kintsugi.rest.resource.TreeContentResource;
 import io.kintsugi.rest.resource.TreeMaintenanceResource;
 import io.kintsugi.rest.resource.TreeResource;
 import io.kintsugi.rest.support.BlockMemoryLimiter;
+import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpRequestMetrics;
@@ -73,7 +80,11 @@ public final class RestVerticle extends VerticleBase {
     return ApiContract.load(vertx)
         .compose(contract -> {
           var pages = new StaticPageResource(contract);
-          return listen(env, hosts, version, contract, routes(env, version, pages));
+          var routes = routes(env, version, pages);
+          if (config().getBoolean("analyticsOnly", false)) {
+            routes = restrictToAnalytics(env, routes);
+          }
+          return listen(env, hosts, version, contract, routes);
         })
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
@@ -104,12 +115,46 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new AlertRuleResource(env).routes());
     routes.addAll(new AlertChannelResource(env).routes());
     routes.addAll(new SeriesResource(env).routes());
+    routes.addAll(analyticsRoutes(env));
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(new AccessResource(env).routes());
     routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());
+    return routes;
+  }
+
+  /// Gives a standalone control or worker its own metrics, and refuses the storage operations.
+  private static List<RestRoute> restrictToAnalytics(RuntimeEnvironment env, List<RestRoute> all) {
+    var routes = analyticsRoutes(env);
+    for (var path : List.of("/metrics", "/metrics/prometheus")) {
+      routes.add(
+          RestRoute.get(
+              path,
+              _ ->
+                  WorkerExposition.scrape(env)
+                      .map(text -> RestResponse.text(MetricsResource.PROMETHEUS, text))));
+    }
+    var served = routes.stream().map(route -> route.method() + route.path()).toList();
+    var refusal =
+        KintsugiException.of(FailureCode.NOT_FOUND, "This process serves only the analytics API");
+    for (var route : all) {
+      if (route.path().matches("/docs.*|/openapi.json|/livez")) {
+        routes.add(route);
+      } else if (!served.contains(route.method() + route.path())) {
+        routes.add(
+            new RestRoute(
+                route.method(), route.path(), route.bodyType(), _ -> Future.failedFuture(refusal)));
+      }
+    }
+    return routes;
+  }
+
+  private static List<RestRoute> analyticsRoutes(RuntimeEnvironment env) {
+    var routes = new ArrayList<>(new IngestResource(env).routes());
+    routes.addAll(new AggregateResource(env).routes());
+    routes.addAll(new WorkerResource(env).routes());
     return routes;
   }
 

@@ -5,6 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -72,7 +73,7 @@ public record ErrorResponse(
               RestErrorCode.INTERNAL_ERROR.status(),
               RestErrorCode.INTERNAL_ERROR,
               "Internal error. Search the server log for this request's X-Request-Id.");
-      case UNAVAILABLE -> retryable(unavailableCode(failure), failure, publicMessage(failure));
+      case UNAVAILABLE -> unavailable(failure);
       case TIMEOUT ->
           retryable(
               RestErrorCode.UNAVAILABLE,
@@ -104,8 +105,18 @@ public record ErrorResponse(
     return response.withHeader("Retry-After", retryAfter);
   }
 
-  private static RestErrorCode unavailableCode(KintsugiException failure) {
-    return failure.is(FailureReason.RAFT) ? RestErrorCode.RAFT_ERROR : RestErrorCode.UNAVAILABLE;
+  private static ErrorResponse unavailable(KintsugiException failure) {
+    if (!failure.is(FailureReason.RAFT)) {
+      return retryable(RestErrorCode.UNAVAILABLE, failure, publicMessage(failure));
+    }
+    var response = retryable(RestErrorCode.RAFT_ERROR, failure, publicMessage(failure));
+    for (var name : List.of("term", "required_nodes", "available_nodes")) {
+      var number = failure.detail(name);
+      if (number != null) {
+        response.details().put(name, Long.parseLong(number));
+      }
+    }
+    return response;
   }
 
   /// Redacts bus addresses, which a message may quote from the failures that caused it.

@@ -45,6 +45,7 @@ class AllCommandsTest {
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
+              + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events");
 
   private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";

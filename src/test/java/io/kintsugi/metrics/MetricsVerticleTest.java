@@ -530,9 +530,10 @@ class MetricsVerticleTest {
     var tooLong =
         KintsugiException.from(
             catchThrowable(() ->
-                bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(86_400_001, List.of()))
+                bus.request(
+                        MetricsContract.QUERY_METRICS, new QueryMetrics(Long.MAX_VALUE, List.of()))
                     .await()));
-    assertThat(tooLong.detail("period")).contains("24h");
+    assertThat(tooLong.detail("period")).contains("400d");
   }
 
   private HealQueueStats healOne() {

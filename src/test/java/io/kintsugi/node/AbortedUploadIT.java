@@ -47,7 +47,7 @@ class AbortedUploadIT {
     // Shorten the idle timeout, but keep it above the JDK's 5 s keep-alive. The shorter lease makes
     // write sessions report their progress more often.
     var verticles =
-        Files.readString(Path.of("verticles.json"))
+        RunningNode.verticlesWithoutAnalytics()
             .replace("s3.S3Verticle\",", "s3.S3Verticle\", \"config\": {\"idleMillis\": 7000},")
             .replace(
                 "catalog.CatalogVerticle\",",

@@ -63,6 +63,7 @@ class AccessControlIT {
       Set.of(
           "GET /livez",
           "GET /readyz",
+          "GET /health",
           "GET /api/v1/health",
           "GET /openapi.json",
           "GET /docs",

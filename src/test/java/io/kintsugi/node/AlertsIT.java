@@ -52,7 +52,7 @@ class AlertsIT {
 
   /// Writes a `verticles.json` that samples metrics and evaluates rules ten times per second.
   static Path writeFastVerticles(Path directory) throws IOException {
-    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var verticles = new JsonObject(RunningNode.verticlesWithoutAnalytics());
     var entries = verticles.getJsonObject("verticles");
     entries
         .getJsonObject("metrics")

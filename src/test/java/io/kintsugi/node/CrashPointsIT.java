@@ -179,7 +179,7 @@ class CrashPointsIT {
 
   /// GC workloads get a one-second grace period and no scheduled passes.
   private void writeVerticleConfig(boolean usesGc) throws IOException {
-    var config = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var config = new JsonObject(RunningNode.verticlesWithoutAnalytics());
     if (usesGc) {
       var verticles = config.getJsonObject("verticles");
       verticles

@@ -44,7 +44,7 @@ class FullPoolDeleteIT {
 
   @BeforeEach
   void start() throws Exception {
-    var config = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var config = new JsonObject(RunningNode.verticlesWithoutAnalytics());
     var verticles = config.getJsonObject("verticles");
     verticles.getJsonObject("catalog").put("config", new JsonObject().put("leaseMillis", 6_000));
     verticles.getJsonObject("gc").put("config", new JsonObject().put("periodMillis", 500));

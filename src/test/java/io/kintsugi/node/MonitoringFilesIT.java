@@ -37,7 +37,7 @@ class MonitoringFilesIT {
   @BeforeAll
   static void start() throws Exception {
     var host = new HostTree(temp.resolve("host")).withScst().withTapeLibrary().withVtl();
-    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var verticles = new JsonObject(RunningNode.verticlesWithoutAnalytics());
     var config =
         JsonObject.of("hostRoot", host.root().toString(), "mtx", host.mtx(), "pollMillis", 200);
     verticles.getJsonObject("verticles").getJsonObject("metrics").put("config", config);

@@ -84,7 +84,7 @@ class PackCompactionIT {
   }
 
   private Path writeShortGraceConfig() throws IOException {
-    var config = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var config = new JsonObject(RunningNode.verticlesWithoutAnalytics());
     var verticles = config.getJsonObject("verticles");
     verticles
         .getJsonObject("catalog")

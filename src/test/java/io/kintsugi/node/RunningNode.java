@@ -44,6 +44,23 @@ public final class RunningNode implements AutoCloseable {
   /// logs are printed.
   private static final List<RunningNode> STARTED = new CopyOnWriteArrayList<>();
 
+  /// The default verticles except for analytics, which costs start-up time, memory and disk space.
+  /// A test that needs it passes `--verticles`.
+  private static final class WithoutAnalytics {
+    static final Path VERTICLES = write();
+
+    private static Path write() {
+      try {
+        var file = Files.createTempFile(Path.of("target").toAbsolutePath(), "verticles-", ".json");
+        file.toFile().setReadable(true, false);
+        file.toFile().deleteOnExit();
+        return Files.writeString(file, verticlesWithoutAnalytics());
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+  }
+
   record ExitResult(int exitCode, List<String> lines) {}
 
   private final Path data;
@@ -61,6 +78,11 @@ public final class RunningNode implements AutoCloseable {
     this.commandPrefix = commandPrefix;
     this.flags = flags;
     this.process = launch(options);
+  }
+
+  static String verticlesWithoutAnalytics() throws IOException {
+    return Files.readString(Path.of("verticles.json"))
+        .replaceAll(".*io.kintsugi.analytics.*\n", "");
   }
 
   /// Starts a node and waits until it is ready.
@@ -145,7 +167,7 @@ public final class RunningNode implements AutoCloseable {
       command.add("serve");
     }
     if (!flags.contains("--verticles")) {
-      command.addAll(List.of("--verticles", Path.of("verticles.json").toAbsolutePath().toString()));
+      command.addAll(List.of("--verticles", WithoutAnalytics.VERTICLES.toString()));
     }
     flags.stream().filter(flag -> !flag.equals("serve")).forEach(command::add);
     return command;

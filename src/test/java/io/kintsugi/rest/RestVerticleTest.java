@@ -185,6 +185,12 @@ class RestVerticleTest extends RestFixture {
         // RetentionIT checks these against a running node.
         continue;
       }
+      if (template.matches("/(metrics/batch|insert|aggregate|analytics|compute|health)")
+          || template.matches("/api/v1/(write|analytics/.*)")
+          || operation.equals("POST /metrics")) {
+        // See AnalyticsControlVerticleTest.
+        continue;
+      }
       if (template.matches("/admin/(backup|restore)")) {
         // These need a database; see BackupIT.
         continue;

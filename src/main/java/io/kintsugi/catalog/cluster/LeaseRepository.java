@@ -45,6 +45,10 @@ public final class LeaseRepository {
       UNION ALL SELECT holder, epoch FROM lease WHERE name = $1 AND lease_until > clock_timestamp()
       """;
 
+  private static final String TAKE_PERMANENTLY =
+      "INSERT INTO lease (name, holder, epoch, lease_until) VALUES ($1, $2, 1, 'infinity')"
+          + " ON CONFLICT (name) DO UPDATE SET holder = lease.holder RETURNING holder, epoch";
+
   private static final String RELEASE =
       "UPDATE lease SET lease_until = '-infinity', holder = '' WHERE name = $1 AND holder = $2";
 
@@ -111,6 +115,18 @@ public final class LeaseRepository {
           var holder = row.getString(0);
           return new LeaseStatus(
               holder.equals(request.holder()), row.getLong(1), leaseMillis, holder);
+        });
+  }
+
+  public Future<LeaseStatus> acquirePermanently(AcquireLease request) {
+    SqlIds.requireText("name", request.name());
+    SqlIds.requireText("holder", request.holder());
+    return db.query(TAKE_PERMANENTLY, request.name(), request.holder())
+        .map(rows -> {
+          var row = rows.iterator().next();
+          var holder = row.getString(0);
+          return new LeaseStatus(
+              holder.equals(request.holder()), row.getLong(1), Long.MAX_VALUE, holder);
         });
   }
 

@@ -1,12 +1,15 @@
 package io.kintsugi.cli.command;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -99,5 +102,50 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
       err().println("kintsugi: more series match; select some with --label");
     }
     return printTable(data, table);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Aggregates a stored metric. Kintsugi's own are named kintsugi.METRIC.")
+  int query(
+      @Parameters(index = "0", paramLabel = "METRIC") String metric,
+      @Parameters(
+              index = "1..*",
+              paramLabel = "NAME=VALUE",
+              description =
+                  "from, to, window, rolling, tags, hosts, datacenters, agg, group_by, order_by, limit.")
+          @Nullable Map<String, String> parameters) {
+    var query = new QueryString().add("metric", metric);
+    if (parameters != null) {
+      parameters.forEach(query::add);
+    }
+    var data = api().get("/aggregate" + query);
+    var table = new TextTable("GROUP", "WINDOW", "VALUES");
+    addAggregates(table, "all", data.path("aggregations"), data.path("windows"));
+    for (var field : data.properties()) {
+      if (field.getKey().startsWith("by_")) {
+        for (var group : field.getValue().properties()) {
+          addAggregates(table, group.getKey(), group.getValue(), group.getValue().path("windows"));
+        }
+      }
+    }
+    if (data.path("is_partial").asBoolean()) {
+      table.row("PARTIAL", "-", "workers are down, so samples may be missing");
+    }
+    return printTable(data, table);
+  }
+
+  private static void addAggregates(
+      TextTable table, String group, JsonNode total, JsonNode windows) {
+    table.row(group, "-", formatAggregates(total));
+    windows.forEach(
+        window -> table.row(group, window.path("start").asText(), formatAggregates(window)));
+  }
+
+  private static String formatAggregates(JsonNode values) {
+    return values.properties().stream()
+        .filter(field -> field.getValue().isNumber())
+        .map(field -> field.getKey() + "=" + field.getValue())
+        .collect(Collectors.joining(" "));
   }
 }

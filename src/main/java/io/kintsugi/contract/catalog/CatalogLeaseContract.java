@@ -13,6 +13,16 @@ public final class CatalogLeaseContract {
   public static final RpcMethod<AcquireLease, LeaseStatus> ACQUIRE_LEASE =
       new RpcMethod<>("catalog.call.acquire-lease.v1", AcquireLease.class, LeaseStatus.class, 5_000)
           .local();
+
+  /// Takes a lease that never expires, and so records a choice that is made only once.
+  public static final RpcMethod<AcquireLease, LeaseStatus> ACQUIRE_PERMANENT_LEASE =
+      new RpcMethod<>(
+              "catalog.call.acquire-permanent-lease.v1",
+              AcquireLease.class,
+              LeaseStatus.class,
+              5_000)
+          .local();
+
   public static final RpcMethod<ReleaseLease, EmptyResponse> RELEASE_LEASE =
       new RpcMethod<>(
               "catalog.call.release-lease.v1", ReleaseLease.class, EmptyResponse.class, 2_000)

@@ -7,6 +7,7 @@ import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scrape;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.analytics.WorkerExposition;
 import io.kintsugi.rest.support.ComponentHealth;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -25,7 +26,7 @@ import java.util.TreeMap;
 
 /// REST endpoints that export metrics as JSON, CSV or Prometheus text.
 public final class MetricsResource {
-  private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
+  public static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
   private static final String CSV = "text/csv; charset=utf-8";
   private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
 
@@ -142,7 +143,10 @@ public final class MetricsResource {
     return health
         .checkComponents()
         .compose(components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
-        .map(result -> RestResponse.text(PROMETHEUS, result.text()));
+        .compose(result ->
+            WorkerExposition.scrape(env)
+                .otherwise("")
+                .map(analytics -> RestResponse.text(PROMETHEUS, result.text() + analytics)));
   }
 
   private static Scrape scrapeRequest(List<ComponentHealth> components) {

@@ -17,7 +17,7 @@ public enum RateLimitClass implements LabeledEnum {
     this.defaultPerMinute = defaultPerMinute;
   }
 
-  int defaultPerMinute() {
+  public int defaultPerMinute() {
     return defaultPerMinute;
   }
 }

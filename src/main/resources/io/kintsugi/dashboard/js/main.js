@@ -5,6 +5,7 @@ import { ActionButton, Empty, Icon, Overlays, closeDialog } from './components.j
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
 import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
+import { QueryPage } from './pages/query.js';
 import { KeysPage } from './pages/keys.js';
 import { LoginPage } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
@@ -20,6 +21,7 @@ const PAGES = [
   { name: 'tasks', title: 'Scans and heals', icon: 'bandaid', component: TasksPage },
   { name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
   { name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
+  { name: 'query', title: 'Query', icon: 'search', component: QueryPage },
   { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage },
   { name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },

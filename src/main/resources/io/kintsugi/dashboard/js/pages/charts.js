@@ -11,10 +11,12 @@ const MAX_SERIES = 16;
 
 /** For each period: its length, and the distance between samples that counts as a gap. */
 const PERIODS = {
-  '15m': { seconds: 900, gapMillis: 45_000 },
-  '1h': { seconds: 3_600, gapMillis: 90_000 },
+  '15m': { seconds: 900, gapMillis: 90_000 },
+  '1h': { seconds: 3_600, gapMillis: 120_000 },
   '6h': { seconds: 21_600, gapMillis: 900_000 },
   '24h': { seconds: 86_400, gapMillis: 1_800_000 },
+  '7d': { seconds: 604_800, gapMillis: 10_800_000 },
+  '30d': { seconds: 2_592_000, gapMillis: 43_200_000 },
 };
 
 const perSecond = (value) => `${format.count(value)}/s`;

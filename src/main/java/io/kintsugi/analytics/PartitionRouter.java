@@ -1,0 +1,211 @@
+package io.kintsugi.analytics;
+
+import io.kintsugi.analytics.raft.ReplicaSet;
+import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
+import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
+import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.AppendBatch;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.QueryPartition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/// Sends writes to the leaders of their partitions, and queries to the best available replicas.
+final class PartitionRouter {
+  private static final int MAX_PENDING_SAMPLES = 200_000;
+  private static final Summary EMPTY = new Summary(0, 0, 0, 0, 0, 0, 0);
+
+  private final RuntimeEnvironment env;
+  private final WorkerDirectory directory;
+  private final long writeTimeoutMillis;
+  private int pendingSamples;
+
+  PartitionRouter(RuntimeEnvironment env, WorkerDirectory directory, long writeTimeoutMillis) {
+    this.env = env;
+    this.directory = directory;
+    this.writeTimeoutMillis = writeTimeoutMillis;
+  }
+
+  static int partitionOf(String key) {
+    return Math.floorMod(PartitionCommand.stableHash(key), AnalyticsContract.PARTITIONS);
+  }
+
+  Future<Ingested> ingest(Ingest batch) {
+    int size = batch.samples().size();
+    if (size == 0) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The batch has no samples");
+    }
+    if (pendingSamples + size > MAX_PENDING_SAMPLES) {
+      throw KintsugiException.of(
+          FailureCode.QUEUE_FULL, "Too many samples are waiting to be stored");
+    }
+    pendingSamples += size;
+    long now = env.clock().millis();
+    return env.compute(() -> split(batch, now))
+        .compose(this::append)
+        .onComplete(_ -> pendingSamples -= size);
+  }
+
+  private static List<AppendBatch> split(Ingest batch, long nowMillis) {
+    var partitions = new HashMap<String, Integer>();
+    var samples = new LinkedHashMap<Integer, List<Sample>>();
+    for (var sample : batch.samples()) {
+      var partition = partitions.computeIfAbsent(sample.key(), PartitionRouter::partitionOf);
+      samples.computeIfAbsent(partition, _ -> new ArrayList<>()).add(sample);
+    }
+    var parts = new ArrayList<AppendBatch>();
+    samples.forEach((partition, part) -> {
+      var entry = PartitionCommand.encodeBatch(batch.batchId(), nowMillis, part);
+      if (entry.length > ReplicaSet.MAX_ENTRY_BYTES) {
+        throw KintsugiException.of(
+            FailureCode.INVALID_REQUEST, "The batch has too much data; send smaller batches");
+      }
+      parts.add(new AppendBatch(partition, InlineBytes.of(entry), samples.size() > 1));
+    });
+    return parts;
+  }
+
+  /// All leaders must accept their part before any stores it.
+  private Future<Ingested> append(List<AppendBatch> parts) {
+    var checks =
+        parts.stream()
+            .filter(AppendBatch::checked)
+            .map(part -> callLeader(AnalyticsWorkerContract.CHECK_BATCH, part))
+            .toList();
+    return Future.all(checks)
+        .compose(_ ->
+            Future.join(
+                parts.stream()
+                    .map(part -> callLeader(AnalyticsWorkerContract.APPEND_BATCH, part))
+                    .toList()))
+        .map(results -> results.<Ingested>resultAt(0));
+  }
+
+  /// Retries across elections, which is safe because partitions recognize the batch id.
+  private <A extends Record> Future<A> callLeader(
+      RpcMethod<AppendBatch, A> call, AppendBatch part) {
+    return RetryPolicy.<A>runWithDeadline(
+            env,
+            writeTimeoutMillis,
+            () -> true,
+            () ->
+                directory
+                    .leader(part.partition())
+                    .map(leader -> env.bus().request(call.at(leader.worker().member()), part))
+                    .orElseGet(() -> Future.failedFuture(explainNoLeader(part.partition()))))
+        .recover(cause ->
+            Future.failedFuture(
+                RetryPolicy.isRetryable(KintsugiException.from(cause))
+                    ? explainNoLeader(part.partition())
+                    : cause));
+  }
+
+  private KintsugiException explainNoLeader(int partition) {
+    var live = directory.live();
+    if (!live.isEmpty()
+        && live.stream().allMatch(one -> AnalyticsWorkerVerticle.DISK_FULL.equals(one.problem()))) {
+      return WorkerStorage.diskFull(live.getFirst().id(), live.getFirst().freeBytes());
+    }
+    var known = directory.lastKnown(partition);
+    int required = known.map(replica -> replica.members().size() / 2 + 1).orElse(1);
+    int available = directory.replicas(partition).size();
+    return KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            ("Failed to achieve consensus: partition %d needs %d workers and has %d. The batch may be"
+                    + " stored later; send it again with the same Idempotency-Key.")
+                .formatted(partition, required, available),
+            FailureReason.RAFT)
+        .withDetails(
+            Map.of(
+                "term", "" + known.map(ReplicaStatus::term).orElse(0L),
+                "required_nodes", "" + required,
+                "available_nodes", "" + available,
+                "retry_after", "5s"));
+  }
+
+  /// A query for one metric reads one partition. A query for all metrics merges the totals and
+  /// concatenates the groups, so it may group only by key and cannot have windows or percentiles.
+  Future<AggregateResult> aggregate(AggregateQuery query) {
+    var metric = query.filter().metric();
+    if (metric == null
+        && (query.percentiles()
+            || query.windowMillis() > 0
+            || !List.of(AnalyticsContract.KEY_LABEL).containsAll(query.groupBy()))) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "This query requires a metric");
+    }
+    var partitions =
+        metric == null
+            ? IntStream.range(0, AnalyticsContract.PARTITIONS).boxed().toList()
+            : List.of(partitionOf(metric));
+    var parts =
+        partitions.stream()
+            .map(partition ->
+                query(new QueryPartition(partition, query), directory.replicas(partition)))
+            .toList();
+    return Future.all(parts).map(_ -> merge(parts.stream().map(Future::result).toList()));
+  }
+
+  /// Tries the replicas in order. A partition that has none counts as empty and incomplete.
+  private Future<AggregateResult> query(
+      QueryPartition request, List<WorkerDirectory.Placement> replicas) {
+    if (replicas.isEmpty()) {
+      var nothing = new Aggregates(new GroupSummary(Map.of(), EMPTY, List.of()), List.of());
+      return Future.succeededFuture(
+          new AggregateResult(nothing, List.of(request.partition()), 0, 0));
+    }
+    var member = replicas.getFirst().worker().member();
+    return env.bus()
+        .request(AnalyticsWorkerContract.QUERY_PARTITION.at(member), request)
+        .recover(cause ->
+            RetryPolicy.isRetryable(KintsugiException.from(cause))
+                ? query(request, replicas.subList(1, replicas.size()))
+                : Future.failedFuture(cause));
+  }
+
+  private AggregateResult merge(List<AggregateResult> parts) {
+    var totals = parts.stream().map(part -> part.aggregates().total()).toList();
+    var summary = totals.stream().map(GroupSummary::summary).reduce(EMPTY, PartitionRouter::add);
+    int responding = directory.live().size();
+    return new AggregateResult(
+        new Aggregates(
+            new GroupSummary(Map.of(), summary, totals.getFirst().windows()),
+            parts.stream().flatMap(part -> part.aggregates().groups().stream()).toList()),
+        parts.stream().flatMap(part -> part.incompletePartitions().stream()).toList(),
+        responding + directory.missing().size(),
+        responding);
+  }
+
+  private static Summary add(Summary a, Summary b) {
+    if (a.count() == 0 || b.count() == 0) {
+      return a.count() == 0 ? b : a;
+    }
+    return new Summary(
+        a.count() + b.count(),
+        a.sum() + b.sum(),
+        Math.min(a.min(), b.min()),
+        Math.max(a.max(), b.max()),
+        0,
+        0,
+        0);
+  }
+}

@@ -1,0 +1,175 @@
+package io.kintsugi.analytics;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.analytics.raft.ReplicaSet;
+import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
+import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
+import io.kintsugi.contract.analytics.AnalyticsContract.WorkerCounters;
+import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.AppendBatch;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Serves a worker's writes and queries.
+final class WorkerRequestHandler {
+  private static final Logger LOG = LoggerFactory.getLogger(WorkerRequestHandler.class);
+  private static final long COMMIT_TIMEOUT_SECONDS = 8;
+  private static final long CONFIRM_TIMEOUT_SECONDS = 3;
+  private static final int MAX_PENDING_QUERIES = 32;
+
+  private final RuntimeEnvironment env;
+  private final WorkerStorage storage;
+  private final BlockingPool queryPool;
+  private final BlockingPool writePool;
+  private long storageBytes;
+  private long proposals;
+  private long proposalFailures;
+  private long proposalNanos;
+  private long queries;
+  private int pendingQueries;
+
+  WorkerRequestHandler(
+      RuntimeEnvironment env,
+      WorkerStorage storage,
+      BlockingPool queryPool,
+      BlockingPool writePool) {
+    this.env = env;
+    this.storage = storage;
+    this.queryPool = queryPool;
+    this.writePool = writePool;
+  }
+
+  void register() {
+    var bus = env.bus();
+    var member = storage.member();
+    bus.subscribe(
+        AnalyticsWorkerContract.WORKER_REPORTED.local(),
+        status -> storageBytes = status.storageBytes());
+    bus.handle(AnalyticsWorkerContract.APPEND_BATCH.at(member), this::append);
+    bus.handle(
+        AnalyticsWorkerContract.CHECK_BATCH.at(member),
+        request -> writePool.run(() -> check(request)));
+    bus.handle(
+        AnalyticsWorkerContract.QUERY_PARTITION.at(member),
+        request -> query(List.of(request.partition()), request.query()));
+    bus.handle(AnalyticsWorkerContract.COMPUTE, this::compute);
+  }
+
+  WorkerCounters counters(long elections) {
+    return new WorkerCounters(proposals, proposalFailures, proposalNanos / 1e9, queries, elections);
+  }
+
+  private EmptyResponse check(AppendBatch request) throws IOException {
+    storage.requireSpace();
+    var batch = (PartitionCommand.Batch) PartitionCommand.decode(request.entry().toByteArray());
+    storage.replicas().database().partition(request.partition()).requireRoomFor(batch);
+    return new EmptyResponse();
+  }
+
+  private Future<Ingested> append(AppendBatch request) {
+    return writePool
+        .run(() -> request.checked() ? new EmptyResponse() : check(request))
+        .compose(_ -> propose(request))
+        .map(_ ->
+            new Ingested(request.partition(), WorkerStatus.idOf(storage.member()), storageBytes));
+  }
+
+  private Future<?> propose(AppendBatch request) {
+    long startNanos = env.nanos();
+    return awaitRaft(() -> storage.replicas().append(request.partition(), request.entry().view()))
+        .timeout(COMMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+        .transform(result -> {
+          proposals++;
+          proposalNanos += env.nanos() - startNanos;
+          if (result.succeeded()) {
+            return Future.succeededFuture();
+          }
+          proposalFailures++;
+          LOG.debug("Proposal failed partition={}", request.partition(), result.cause());
+          return Future.failedFuture(
+              KintsugiException.of(
+                  FailureCode.UNAVAILABLE, "The batch was not committed", FailureReason.RAFT));
+        });
+  }
+
+  /// Submits a Ratis request, which does not block, and completes on the calling context.
+  static Future<?> awaitRaft(Callable<CompletableFuture<?>> request) {
+    try {
+      return Future.fromCompletionStage(request.call(), requireNonNull(Vertx.currentContext()));
+    } catch (Exception e) {
+      return Future.failedFuture(e);
+    }
+  }
+
+  private Future<AggregateResult> compute(AggregateQuery query) {
+    return writePool
+        .run(() -> storage.replicas().status(env.clock().instant()))
+        .compose(replicas ->
+            query(
+                replicas.stream()
+                    .filter(ReplicaStatus::leads)
+                    .map(ReplicaStatus::partition)
+                    .toList(),
+                query));
+  }
+
+  /// A replica that cannot confirm that it leads still answers, but its result is incomplete.
+  private Future<AggregateResult> query(List<Integer> partitions, AggregateQuery query) {
+    if (pendingQueries >= MAX_PENDING_QUERIES) {
+      throw KintsugiException.of(FailureCode.QUEUE_FULL, "Too many analytics queries are waiting");
+    }
+    var replicas = storage.replicas();
+    pendingQueries++;
+    queries++;
+    var unconfirmed = new TreeSet<Integer>();
+    var confirmations = new ArrayList<Future<?>>();
+    for (int partition : partitions) {
+      confirmations.add(
+          awaitRaft(() -> replicas.confirmLeadership(partition))
+              .timeout(CONFIRM_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+              .onFailure(cause -> {
+                LOG.debug("Leadership not confirmed partition={}", partition, cause);
+                unconfirmed.add(partition);
+              }));
+    }
+    return Future.join(confirmations)
+        .transform(_ -> queryPool.run(() -> scan(replicas, partitions, query)))
+        .map(aggregates -> new AggregateResult(aggregates, List.copyOf(unconfirmed), 1, 1))
+        .onComplete(_ -> pendingQueries--);
+  }
+
+  private static Aggregates scan(
+      ReplicaSet replicas, List<Integer> partitions, AggregateQuery query) {
+    try {
+      return replicas.database().aggregate(partitions, query);
+    } catch (SQLException e) {
+      LOG.warn("Analytics query failed partitions={} cause=\"{}\"", partitions, e.getMessage());
+      throw new KintsugiException(
+          FailureCode.STORAGE_ERROR,
+          "Failed to read data. See the worker's log.",
+          Map.of("storage_type", "duckdb", "operation", "query"));
+    }
+  }
+}

@@ -1,0 +1,116 @@
+package io.kintsugi.analytics.store;
+
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// An entry of a partition's Raft log. It carries the times that it needs, so that all replicas
+/// compute the same result. The encoding is stored on disk; its first byte names the command.
+public sealed interface PartitionCommand {
+  int BATCH = 1;
+  int ROLL_UP = 2;
+
+  /// The samples of one series within a batch.
+  ///
+  /// @param fingerprint a 64-bit hash of the key and tags, which identifies the series
+  /// @param points pairs of a long timestamp and a double value
+  record SeriesPoints(long fingerprint, String key, Map<String, String> tags, ByteBuffer points) {}
+
+  record Batch(String id, long receivedMillis, List<SeriesPoints> series)
+      implements PartitionCommand {}
+
+  /// Replaces the data that arrived before each time with the next coarser resolution, or deletes
+  /// it if there is none.
+  record RollUp(long rawBeforeMillis, long minutesBeforeMillis, long hoursBeforeMillis)
+      implements PartitionCommand {
+    public byte[] encode() {
+      return ByteBuffer.allocate(1 + 3 * Long.BYTES)
+          .put((byte) ROLL_UP)
+          .putLong(rawBeforeMillis)
+          .putLong(minutesBeforeMillis)
+          .putLong(hoursBeforeMillis)
+          .array();
+    }
+  }
+
+  static byte[] encodeBatch(String id, long receivedMillis, List<Sample> samples) {
+    var bySeries = new LinkedHashMap<Map.Entry<String, Map<String, String>>, List<Sample>>();
+    for (var sample : samples) {
+      bySeries
+          .computeIfAbsent(Map.entry(sample.key(), sample.tags()), _ -> new ArrayList<>())
+          .add(sample);
+    }
+    var bytes = new ByteArrayOutputStream();
+    try (var out = new DataOutputStream(bytes)) {
+      out.writeByte(BATCH);
+      out.writeUTF(id);
+      out.writeLong(receivedMillis);
+      out.writeInt(bySeries.size());
+      for (var points : bySeries.values()) {
+        writeSeries(out, points);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteArray();
+  }
+
+  private static void writeSeries(DataOutputStream out, List<Sample> points) throws IOException {
+    var first = points.getFirst();
+    // Keys and tags contain no control characters, so the separator is unambiguous.
+    var identity = new StringBuilder(first.key());
+    out.writeUTF(first.key());
+    out.writeShort(first.tags().size());
+    for (var tag : new TreeMap<>(first.tags()).entrySet()) {
+      out.writeUTF(tag.getKey());
+      out.writeUTF(tag.getValue());
+      identity.append('\0').append(tag.getKey()).append('\0').append(tag.getValue());
+    }
+    out.writeLong(stableHash(identity.toString()));
+    var packed = ByteBuffer.allocate(points.size() * (Long.BYTES + Double.BYTES));
+    points.forEach(point -> packed.putLong(point.epochMillis()).putDouble(point.value()));
+    out.writeInt(packed.capacity());
+    out.write(packed.array());
+  }
+
+  /// Returns the first 64 bits of the text's SHA-256 hash. Stored data depends on it.
+  static long stableHash(String text) {
+    return HexFormat.fromHexDigitsToLong(Digests.sha256Hex(text), 0, 16);
+  }
+
+  static PartitionCommand decode(byte[] entry) throws IOException {
+    var in = new DataInputStream(new ByteArrayInputStream(entry));
+    int kind = in.readByte();
+    return switch (kind) {
+      case BATCH -> new Batch(in.readUTF(), in.readLong(), readSeries(in));
+      case ROLL_UP -> new RollUp(in.readLong(), in.readLong(), in.readLong());
+      default -> throw new IOException("Unknown partition command " + kind);
+    };
+  }
+
+  private static List<SeriesPoints> readSeries(DataInputStream in) throws IOException {
+    var series = new ArrayList<SeriesPoints>();
+    for (int remaining = in.readInt(); remaining > 0; remaining--) {
+      var key = in.readUTF();
+      var tags = new TreeMap<String, String>();
+      for (int count = in.readShort(); count > 0; count--) {
+        tags.put(in.readUTF(), in.readUTF());
+      }
+      series.add(
+          new SeriesPoints(in.readLong(), key, tags, ByteBuffer.wrap(in.readNBytes(in.readInt()))));
+    }
+    return series;
+  }
+}

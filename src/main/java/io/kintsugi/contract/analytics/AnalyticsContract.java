@@ -1,0 +1,216 @@
+package io.kintsugi.contract.analytics;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API of the analytics control, which routes writes and queries to the workers.
+///
+/// A partition without a quorum fails a write with UNAVAILABLE and the reason `raft`.
+public final class AnalyticsContract {
+  /// The prefix of the keys under which Kintsugi stores its own history.
+  public static final String SYSTEM_PREFIX = "kintsugi.";
+
+  /// The name under which a query can group by metric key.
+  public static final String KEY_LABEL = "__name__";
+
+  public static final int PARTITIONS = 4;
+
+  /// Stores a batch. Nothing is stored if it is rejected as invalid. After any other failure a part
+  /// may be stored, and sending it again with the same id stores the rest.
+  public static final RpcMethod<Ingest, Ingested> INGEST =
+      new RpcMethod<>("analytics.call.ingest.v1", Ingest.class, Ingested.class);
+
+  public static final RpcMethod<AggregateQuery, AggregateResult> AGGREGATE =
+      new RpcMethod<>("analytics.call.aggregate.v1", AggregateQuery.class, AggregateResult.class);
+
+  public static final RpcMethod<ListWorkers, WorkerList> LIST_WORKERS =
+      new RpcMethod<>("analytics.call.list-workers.v1", ListWorkers.class, WorkerList.class);
+
+  /// Starts moving a worker's replicas to the other workers. Fails with NOT_FOUND, or with CONFLICT
+  /// if no other worker is running.
+  public static final RpcMethod<RemoveWorker, EmptyResponse> REMOVE_WORKER =
+      new RpcMethod<>("analytics.call.remove-worker.v1", RemoveWorker.class, EmptyResponse.class);
+
+  public record Sample(String key, double value, long epochMillis, Map<String, String> tags) {
+    public Sample {
+      tags = Map.copyOf(tags);
+    }
+  }
+
+  /// A batch of validated samples. A partition ignores an id that it has recently stored.
+  public record Ingest(String batchId, List<Sample> samples) {
+    public Ingest {
+      samples = List.copyOf(samples);
+    }
+  }
+
+  /// Where the first sample of a batch was stored.
+  public record Ingested(int partition, String workerId, long storageBytes) {}
+
+  /// Selects samples.
+  ///
+  /// @param metric a key, or null for all keys except those of Kintsugi's own history
+  /// @param fromMillis inclusive
+  /// @param toMillis exclusive
+  /// @param tags tags that a sample must all have
+  /// @param patterns by tag name, patterns of which one must match; `*` matches any text
+  public record SampleFilter(
+      @Nullable String metric,
+      long fromMillis,
+      long toMillis,
+      Map<String, String> tags,
+      Map<String, List<String>> patterns) {
+    public SampleFilter {
+      tags = Map.copyOf(tags);
+      patterns = Map.copyOf(patterns);
+    }
+
+    public static SampleFilter of(
+        @Nullable String metric, long fromMillis, long toMillis, Map<String, String> tags) {
+      return new SampleFilter(metric, fromMillis, toMillis, tags, Map.of());
+    }
+  }
+
+  /// Summarizes the selected samples in total, by group and by time window.
+  ///
+  /// @param groupBy tag names; [#EACH_SERIES] groups by all tags
+  /// @param windowMillis the length of a window, or 0 for none
+  /// @param stepMillis the distance between windows, of which `windowMillis` is a multiple
+  /// @param percentiles whether to compute them, which across partitions only a worker can do
+  public record AggregateQuery(
+      SampleFilter filter,
+      List<String> groupBy,
+      long windowMillis,
+      long stepMillis,
+      boolean percentiles) {
+    public static final List<String> EACH_SERIES = List.of("*");
+
+    public AggregateQuery {
+      groupBy = List.copyOf(groupBy);
+    }
+  }
+
+  /// Statistics of some samples. All are 0 if there are none, as are percentiles not asked for.
+  public record Summary(
+      long count, double sum, double min, double max, double p50, double p95, double p99) {
+    public double average() {
+      return sum / count;
+    }
+  }
+
+  public record WindowSummary(long startMillis, long endMillis, Summary summary) {}
+
+  /// The samples that have the same values for the grouping tags.
+  ///
+  /// @param labels omits the tags that these samples lack
+  /// @param windows oldest first, without empty ones
+  public record GroupSummary(
+      Map<String, String> labels, Summary summary, List<WindowSummary> windows) {
+    public GroupSummary {
+      labels = Map.copyOf(labels);
+      windows = List.copyOf(windows);
+    }
+  }
+
+  public record Aggregates(GroupSummary total, List<GroupSummary> groups) {
+    public Aggregates {
+      groups = List.copyOf(groups);
+    }
+  }
+
+  /// The result of a query.
+  ///
+  /// @param incompletePartitions those that did not answer, or whose answer came from a replica
+  ///   that may lack acknowledged writes
+  public record AggregateResult(
+      Aggregates aggregates,
+      List<Integer> incompletePartitions,
+      int totalWorkers,
+      int respondingWorkers) {
+    public AggregateResult {
+      incompletePartitions = List.copyOf(incompletePartitions);
+    }
+
+    public boolean partial() {
+      return !incompletePartitions.isEmpty();
+    }
+  }
+
+  public record ListWorkers() {}
+
+  /// The workers that report, and the ids of the partition members that do not.
+  public record WorkerList(Instant startedAt, List<WorkerStatus> live, List<String> missing) {
+    public WorkerList {
+      live = List.copyOf(live);
+      missing = List.copyOf(missing);
+    }
+  }
+
+  /// A worker's report about itself.
+  ///
+  /// @param member the Raft peer id: the worker id, a dot and a random id of its data directory
+  /// @param problem why the worker cannot store data, or null if it can
+  /// @param leaving whether the worker has been removed and waits for its replicas to move
+  public record WorkerStatus(
+      String member,
+      String node,
+      @Nullable String problem,
+      boolean leaving,
+      long storageBytes,
+      long freeBytes,
+      List<ReplicaStatus> replicas,
+      WorkerCounters counters) {
+    public WorkerStatus {
+      replicas = List.copyOf(replicas);
+    }
+
+    public String id() {
+      return idOf(member);
+    }
+
+    public static String idOf(String member) {
+      return member.substring(0, member.lastIndexOf('.'));
+    }
+  }
+
+  /// Totals since the worker started. A proposal lasts until its entry is committed and applied.
+  public record WorkerCounters(
+      long proposals,
+      long proposalFailures,
+      double proposalSeconds,
+      long queries,
+      long elections) {}
+
+  /// The Raft state of one partition on one worker.
+  ///
+  /// @param role `leader`, `follower` or `candidate`
+  /// @param members the Raft peer ids of the current and, during a change, the previous members
+  /// @param settled whether the membership is committed and no change is in progress
+  public record ReplicaStatus(
+      int partition,
+      String role,
+      long term,
+      @Nullable String leader,
+      long lastLogIndex,
+      long appliedIndex,
+      long snapshotIndex,
+      @Nullable Instant lastHeartbeat,
+      List<String> members,
+      boolean settled) {
+    public ReplicaStatus {
+      members = List.copyOf(members);
+    }
+
+    public boolean leads() {
+      return role.equals("leader");
+    }
+  }
+
+  public record RemoveWorker(String id) {}
+
+  private AnalyticsContract() {}
+}

@@ -1,0 +1,114 @@
+package io.kintsugi.metrics;
+
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Sends the node's metrics to analytics, where they outlast restarts. Nothing waits for it.
+///
+/// A metric is stored under `kintsugi.<name>`, with the node as the tag `instance`. A counter is
+/// stored as its increase per interval, so that a sum is correct across restarts and nodes.
+final class HistoryRecorder {
+  static final String INSTANCE_TAG = "instance";
+  private static final Logger LOG = LoggerFactory.getLogger(HistoryRecorder.class);
+  private static final int MAX_UNSENT_BATCHES = 5;
+
+  private record SeriesKey(String name, Map<String, String> labels) {}
+
+  private final RuntimeEnvironment env;
+  private final List<Ingest> unsent = new ArrayList<>();
+  private final Map<SeriesKey, Double> counterTotals = new HashMap<>();
+
+  /// The values of gauges and the increases of counters since the last flush.
+  private final Map<SeriesKey, Double> current = new HashMap<>();
+
+  HistoryRecorder(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  /// Takes a name without the prefix.
+  static boolean isCounter(String name) {
+    return MetricDefinition.findByName(name)
+        .map(definitions -> definitions.getFirst().kind() == MetricDefinition.Kind.COUNTER)
+        .orElseGet(
+            () -> name.endsWith("_total") || name.endsWith("_count") || name.endsWith("_sum"));
+  }
+
+  static String withoutPrefix(String name) {
+    return name.startsWith(MetricDefinition.PREFIX)
+        ? name.substring(MetricDefinition.PREFIX.length())
+        : name;
+  }
+
+  void record(List<MetricSample> samples) {
+    var counters = new HashMap<String, Boolean>();
+    for (var sample : samples) {
+      var key = new SeriesKey(withoutPrefix(sample.name()), sample.labels());
+      if (key.name().endsWith("_bucket") || !hasRoomFor(key)) {
+        continue;
+      }
+      if (!counters.computeIfAbsent(key.name(), HistoryRecorder::isCounter)) {
+        current.put(key, sample.value());
+        continue;
+      }
+      var previous = counterTotals.put(key, sample.value());
+      if (previous == null) {
+        // Defined counters may come from the catalog, and then do not start at zero.
+        previous = MetricDefinition.findByName(key.name()).isPresent() ? sample.value() : 0;
+      }
+      current.merge(key, MetricsHistory.delta(previous, sample.value()), Double::sum);
+    }
+  }
+
+  private boolean hasRoomFor(SeriesKey key) {
+    return current.containsKey(key)
+        || counterTotals.containsKey(key)
+        || Math.max(current.size(), counterTotals.size()) < SeriesStore.MAX_SERIES;
+  }
+
+  /// Returns the part of a counter's increase that has not been flushed.
+  double unflushedIncrease(MetricDefinition counter, double currentValue) {
+    var key = new SeriesKey(counter.metricName(), counter.labels());
+    return current.getOrDefault(key, 0.0)
+        + MetricsHistory.delta(counterTotals.getOrDefault(key, currentValue), currentValue);
+  }
+
+  /// Sends what was recorded, and again the latest batches that failed. Never fails.
+  Future<?> flush() {
+    long now = env.clock().millis();
+    var samples = new ArrayList<Sample>();
+    current.forEach((key, value) -> {
+      var tags = new HashMap<>(key.labels());
+      tags.put(INSTANCE_TAG, env.node());
+      samples.add(new Sample(AnalyticsContract.SYSTEM_PREFIX + key.name(), value, now, tags));
+    });
+    current.clear();
+    if (!samples.isEmpty()) {
+      unsent.add(new Ingest(UUID.randomUUID().toString(), samples));
+    }
+    var batches = List.copyOf(unsent);
+    unsent.clear();
+    return Future.join(batches.stream().map(this::send).toList()).otherwiseEmpty();
+  }
+
+  private Future<?> send(Ingest batch) {
+    return env.bus()
+        .request(AnalyticsContract.INGEST, batch)
+        .onFailure(cause -> {
+          LOG.debug("Metrics history not stored cause=\"{}\"", cause.getMessage());
+          unsent.add(batch);
+          if (unsent.size() > MAX_UNSENT_BATCHES) {
+            unsent.removeFirst();
+          }
+        });
+  }
+}

@@ -1,0 +1,231 @@
+package io.kintsugi.rest.analytics;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.proto.AnalyticsProto.InsertRequest;
+import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
+import io.kintsugi.web.JsonBodyParser;
+import io.vertx.core.buffer.Buffer;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.apache.commons.compress.compressors.snappy.SnappyCompressorInputStream;
+import org.jspecify.annotations.Nullable;
+
+/// Parses and validates the bodies that carry samples. Every method throws INVALID_REQUEST for the
+/// first invalid field. The JSON schema validator is not used, because it is too slow for batches
+/// and the same rules apply to Protobuf.
+final class SampleParser {
+  static final Pattern KEY = Pattern.compile("^[a-zA-Z0-9_.-]+$");
+  private static final int MAX_SAMPLES = 10_000;
+  private static final int MAX_KEY_LENGTH = 200;
+  private static final int MAX_TAGS = 32;
+  private static final int MAX_TAG_LENGTH = 256;
+  private static final int MAX_UNCOMPRESSED_BYTES = 8 << 20;
+  private static final int SNAPPY_WINDOW_BYTES = 1 << 16;
+
+  /// Keeps every sum finite.
+  private static final double MAX_MAGNITUDE = 1e200;
+
+  static final long END_OF_TIME_MILLIS = Instant.parse("9999-12-31T00:00:00Z").toEpochMilli();
+  static final String TIMESTAMP_HINT = "must be a valid ISO 8601 timestamp, from 1970 on";
+
+  private final long nowMillis;
+
+  /// The tags that have been validated, so that the samples of a series share one map.
+  private final Map<Map<?, ?>, Map<String, String>> validTags = new HashMap<>();
+
+  SampleParser(long nowMillis) {
+    this.nowMillis = nowMillis;
+  }
+
+  /// Parses one sample, or a batch under `metrics`.
+  List<Sample> parseMetrics(Buffer body) {
+    var json = JsonBodyParser.parse(body).getMap();
+    if (!json.containsKey("metrics")) {
+      return List.of(sample(json, "", "key", "tags"));
+    }
+    requireOnly(json, "", List.of("metrics"));
+    if (!(json.get("metrics") instanceof List<?> batch)
+        || batch.isEmpty()
+        || batch.size() > MAX_SAMPLES) {
+      throw invalid("metrics", "must be a list of 1 to " + MAX_SAMPLES + " samples");
+    }
+    var samples = new ArrayList<Sample>();
+    for (var entry : batch) {
+      var path = "metrics[" + samples.size() + "]";
+      if (!(entry instanceof Map<?, ?> fields)) {
+        throw invalid(path, "must be an object");
+      }
+      samples.add(sample(fields, path + ".", "key", "tags"));
+    }
+    return samples;
+  }
+
+  List<Sample> parseInsert(Buffer body) {
+    return List.of(sample(JsonBodyParser.parse(body).getMap(), "", "partition_key", "metadata"));
+  }
+
+  List<Sample> parseProtobufInsert(Buffer body) {
+    InsertRequest request;
+    try {
+      request = InsertRequest.parseFrom(body.getBytes());
+    } catch (InvalidProtocolBufferException _) {
+      throw invalid("body", "must be a complete InsertRequest message");
+    }
+    return List.of(
+        new Sample(
+            key("partition_key", request.getPartitionKey()),
+            value("value", request.hasValue() ? request.getValue() : null),
+            request.hasTimestampMillis() ? time(request.getTimestampMillis()) : nowMillis,
+            tags("metadata", request.getMetadataMap())));
+  }
+
+  /// Parses Prometheus remote write 1.0. It skips values that are not finite, which Prometheus
+  /// sends as staleness markers, and replaces the colons of recording rules with dots.
+  List<Sample> parseRemoteWrite(Buffer body) {
+    RemoteWriteRequest request;
+    try (var in =
+        new SnappyCompressorInputStream(
+            new ByteArrayInputStream(body.getBytes()), SNAPPY_WINDOW_BYTES)) {
+      if (in.getSize() > MAX_UNCOMPRESSED_BYTES) {
+        throw invalid("body", "must be at most 8 MiB when uncompressed");
+      }
+      request = RemoteWriteRequest.parseFrom(in.readNBytes(MAX_UNCOMPRESSED_BYTES));
+    } catch (IOException | IllegalArgumentException _) {
+      throw invalid("body", "must be a Snappy-compressed remote write 1.0 message");
+    }
+    var samples = new ArrayList<Sample>();
+    for (var series : request.getSeriesList()) {
+      var labels = new HashMap<String, String>();
+      series.getLabelsList().forEach(label -> labels.put(label.getName(), label.getValue()));
+      var name = requireNonNullElse(labels.remove(AnalyticsContract.KEY_LABEL), "");
+      var key = key(AnalyticsContract.KEY_LABEL, name.replace(':', '.'));
+      var tags = tags("labels", labels);
+      for (var point : series.getPointsList()) {
+        if (Math.abs(point.getValue()) <= MAX_MAGNITUDE) {
+          samples.add(new Sample(key, point.getValue(), time(point.getTimestampMillis()), tags));
+        }
+      }
+    }
+    if (samples.size() > MAX_SAMPLES) {
+      throw invalid("body", "must have at most " + MAX_SAMPLES + " samples");
+    }
+    return samples;
+  }
+
+  private Sample sample(Map<?, ?> fields, String path, String keyField, String tagsField) {
+    requireOnly(fields, path, List.of(keyField, "value", "timestamp", tagsField));
+    var timestamp = fields.get("timestamp");
+    var millis = timestamp == null ? Long.valueOf(nowMillis) : parseTime(timestamp.toString());
+    if (millis == null) {
+      throw invalid(path + "timestamp", TIMESTAMP_HINT);
+    }
+    return new Sample(
+        key(path + keyField, fields.get(keyField)),
+        value(path + "value", fields.get("value")),
+        millis,
+        tags(path + tagsField, fields.get(tagsField)));
+  }
+
+  private static void requireOnly(Map<?, ?> fields, String path, List<String> known) {
+    for (var name : fields.keySet()) {
+      if (!known.contains(name)) {
+        throw invalid(path + JsonBodyParser.quote(name), "is unknown; expected " + known);
+      }
+    }
+  }
+
+  private static String key(String field, @Nullable Object value) {
+    if (!(value instanceof String key) || !KEY.matcher(key).matches()) {
+      throw invalid(field, "must match pattern " + KEY);
+    }
+    if (key.length() > MAX_KEY_LENGTH) {
+      throw invalid(field, "must have at most " + MAX_KEY_LENGTH + " characters");
+    }
+    if (key.startsWith(AnalyticsContract.SYSTEM_PREFIX)) {
+      throw invalid(field, "must not start with " + AnalyticsContract.SYSTEM_PREFIX);
+    }
+    return key;
+  }
+
+  private static double value(String field, @Nullable Object value) {
+    if (value instanceof Number number && Math.abs(number.doubleValue()) <= MAX_MAGNITUDE) {
+      return number.doubleValue();
+    }
+    throw invalid(field, "must be a number from -1e200 to 1e200");
+  }
+
+  private static long time(long millis) {
+    if (millis < 0 || millis >= END_OF_TIME_MILLIS) {
+      throw invalid("timestamp_millis", "must be in the years 1970 to 9999");
+    }
+    return millis;
+  }
+
+  /// Returns null unless the text is a time with an offset, in the years 1970 to 9999.
+  static @Nullable Long parseTime(String text) {
+    try {
+      long millis = OffsetDateTime.parse(text).toInstant().toEpochMilli();
+      return millis < 0 || millis >= END_OF_TIME_MILLIS ? null : millis;
+    } catch (DateTimeException | ArithmeticException _) {
+      return null;
+    }
+  }
+
+  private Map<String, String> tags(String field, @Nullable Object value) {
+    if (value == null) {
+      return Map.of();
+    }
+    if (!(value instanceof Map<?, ?> tags) || tags.size() > MAX_TAGS) {
+      throw invalid(field, "must be an object with at most " + MAX_TAGS + " tags");
+    }
+    return validTags.computeIfAbsent(tags, _ -> validate(field, tags));
+  }
+
+  private static Map<String, String> validate(String field, Map<?, ?> tags) {
+    var valid = new HashMap<String, String>();
+    tags.forEach((key, value) -> {
+      var name = String.valueOf(key);
+      if (!isTagName(name) || name.equals(AnalyticsContract.KEY_LABEL)) {
+        throw invalid(field, "must have names that match pattern " + KEY + ", except __name__");
+      }
+      if (!(value instanceof String text) || !isTagValue(text)) {
+        throw invalid(field + "." + name, "must be text of at most 256 printable characters");
+      }
+      valid.put(name, text);
+    });
+    return Map.copyOf(valid);
+  }
+
+  static boolean isTagName(String name) {
+    return name.length() <= MAX_KEY_LENGTH && KEY.matcher(name).matches();
+  }
+
+  /// An unpaired surrogate is not valid UTF-8, so the database could not store it.
+  static boolean isTagValue(String text) {
+    return text.length() <= MAX_TAG_LENGTH
+        && text.codePoints()
+            .noneMatch(
+                c -> Character.isISOControl(c) || Character.getType(c) == Character.SURROGATE);
+  }
+
+  static KintsugiException invalid(String field, String constraint) {
+    return new KintsugiException(
+        FailureCode.INVALID_REQUEST,
+        field + " " + constraint,
+        Map.of("field", field, "constraint", constraint));
+  }
+}

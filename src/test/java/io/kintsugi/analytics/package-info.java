@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.analytics;
+
+import org.jspecify.annotations.NullMarked;

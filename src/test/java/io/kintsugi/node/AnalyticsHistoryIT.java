@@ -1,0 +1,74 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.rest.RestTestClient;
+import io.vertx.core.json.JsonObject;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests a node's embedded analytics: its own history and user-defined metrics (A11, E1).
+class AnalyticsHistoryIT {
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final String SCANS = "scans_completed_total";
+
+  @TempDir private Path directory;
+
+  private static int storedScans(RunningNode node) throws Exception {
+    return node.rest()
+        .get("/metrics/system?period=30d&metrics=" + SCANS)
+        .at("/metrics/" + SCANS + "/value")
+        .asInt();
+  }
+
+  private static JsonObject get(RestTestClient client, String path) {
+    return client.get(path).json();
+  }
+
+  @Test
+  void historyAndUserMetricsSurviveKill() throws Exception {
+    var verticles = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var intervals = JsonObject.of("pollMillis", 500, "sampleMillis", 500, "historyMillis", 1_000);
+    verticles.getJsonObject("verticles").getJsonObject("metrics").put("config", intervals);
+    var file = Files.writeString(directory.resolve("verticles.json"), verticles.encode());
+    try (var node = RunningNode.start(directory.resolve("data"), "--verticles", file.toString())) {
+      int scans;
+      try (var client = new RestTestClient(URI.create(node.httpUrl()).getPort())) {
+        var stored = "/aggregate?agg=sum,count&metric=kintsugi." + SCANS;
+        await()
+            .atMost(TIMEOUT)
+            .until(() -> get(client, stored).getJsonObject("aggregations").getLong("count") > 0);
+        node.rest().awaitScan(node.rest().startScan("Quick"));
+        await()
+            .atMost(TIMEOUT)
+            .until(() -> get(client, stored).getJsonObject("aggregations").getDouble("sum") > 0);
+        scans = get(client, stored).getJsonObject("aggregations").getInteger("sum");
+        var sample = "{\"key\":\"room.temperature\",\"value\":31}";
+        assertThat(client.call("POST", "/metrics", sample).status()).isEqualTo(200);
+      }
+      long killedAtMillis = System.currentTimeMillis();
+
+      node.killJvm();
+      node.restart();
+
+      await().atMost(TIMEOUT).until(() -> storedScans(node) >= scans);
+      var chart = node.rest().get("/api/v1/monitoring/series?metric=origins&period=10m&points=600");
+      assertThat(chart.at("/series/0/points/0/0").asLong()).isBetween(1L, killedAtMillis);
+      var rule = "{\"name\":\"Warm\",\"metric\":\"room.temperature\",\"threshold\":30}";
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(
+                      node.rest()
+                          .post("/api/v1/monitoring/rules/dry-run", rule)
+                          .path("breaching")
+                          .asInt())
+                  .isEqualTo(1));
+    }
+  }
+}
