@@ -17,6 +17,7 @@ import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.PathSuggester;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.RestErrorCode;
+import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.vertx.core.Future;
 import io.vertx.core.VertxException;
@@ -53,6 +54,12 @@ final class RestRequestPipeline {
   private static final int SERVER_ERROR = 500;
   private static final int HTTP2_INTERNAL_ERROR = 2;
 
+  /// Admits the `{}` that some clients always send. It is small because the public operations are
+  /// among those without a body, and anonymous callers must not be able to fill the heap.
+  private static final long UNDECLARED_BODY_BYTES = 1_024;
+
+  static final int MAX_FILE_TRANSFERS = 256;
+
   private static final ErrorResponse BADLY_ENCODED =
       ErrorResponse.of(
           BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
@@ -60,6 +67,9 @@ final class RestRequestPipeline {
   private final RuntimeEnvironment env;
   private final HttpRequestMetrics metrics;
   private final RestAccessControl accessControl;
+  private final StalledRequestLimiter fileTransfers =
+      new StalledRequestLimiter(
+          MAX_FILE_TRANSFERS, request -> request.response().ended() || request.response().closed());
 
   RestRequestPipeline(
       RuntimeEnvironment env, HttpRequestMetrics metrics, RestAccessControl accessControl) {
@@ -103,6 +113,15 @@ final class RestRequestPipeline {
         nanos / 1_000);
   }
 
+  /// Limits concurrent downloads of static files, which need no credential.
+  void limitFileTransfers(RoutingContext context) {
+    var path = context.normalizedPath();
+    if (path.equals("/") || path.startsWith("/ui/") || path.startsWith("/docs/")) {
+      fileTransfers.admit(context.request());
+    }
+    context.next();
+  }
+
   /// Passes the request to the next stage if its caller may perform the operation.
   void checkAccess(RoutingContext context, ApiOperation operation) {
     var checked = accessControl.check(context, operation);
@@ -136,15 +155,16 @@ final class RestRequestPipeline {
   }
 
   /// Buffers a JSON or binary body, up to the limit of its type.
-  void readBody(RoutingContext context, RestRoute.BodyType bodyType) {
-    context.put(BODY_LIMIT_KEY, bodyType.limitBytes());
+  void readBody(RoutingContext context, ApiOperation operation, RestRoute.BodyType bodyType) {
+    long limitBytes = operation.declaresBody() ? bodyType.limitBytes() : UNDECLARED_BODY_BYTES;
+    context.put(BODY_LIMIT_KEY, limitBytes);
     // BodyHandler would decode a form, which is curl's default content type.
     var headers = context.request().headers();
     var type = headers.get(HttpHeaders.CONTENT_TYPE);
     if (type != null && type.toLowerCase(Locale.ROOT).contains("form")) {
       headers.set(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
     }
-    BodyHandler.create(false).setBodyLimit(bodyType.limitBytes()).handle(context);
+    BodyHandler.create(false).setBodyLimit(limitBytes).handle(context);
   }
 
   /// Validates the request against the operation and invokes the route's handler.
@@ -293,6 +313,7 @@ final class RestRequestPipeline {
         end(response, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
       }
       case RestResponse.RawJson(_, var body) -> end(response, JSON, body.toBuffer());
+      case RestResponse.EncodedJson(_, var body) -> end(response, JSON, body);
       case RestResponse.Text(_, var type, var text) -> end(response, type, Buffer.buffer(text));
       case RestResponse.File(_, var type, var path) ->
           response

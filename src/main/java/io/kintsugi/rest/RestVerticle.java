@@ -199,7 +199,9 @@ public final class RestVerticle extends VerticleBase {
             config().getLong("blockBudgetBytes", BlockMemoryLimiter.defaultBudgetBytes()),
             pipeline::rejectBeforeBody);
     var builder =
-        RouterBuilder.create(vertx, contract.routing()).rootHandler(pipeline::onRequestStart);
+        RouterBuilder.create(vertx, contract.routing())
+            .rootHandler(pipeline::onRequestStart)
+            .rootHandler(pipeline::limitFileTransfers);
     bind(contract, routes)
         .forEach((operation, route) -> {
           var stages = Objects.requireNonNull(builder.getRoute(operation.id()));
@@ -209,7 +211,7 @@ public final class RestVerticle extends VerticleBase {
             stages.addHandler(memoryLimiter::admit);
           }
           if (route.bodyType() != RestRoute.BodyType.STREAM) {
-            stages.addHandler(context -> pipeline.readBody(context, route.bodyType()));
+            stages.addHandler(context -> pipeline.readBody(context, operation, route.bodyType()));
           }
           stages.addHandler(context -> pipeline.dispatch(context, operation, route));
         });

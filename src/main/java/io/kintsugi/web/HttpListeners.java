@@ -2,6 +2,7 @@ package io.kintsugi.web;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
@@ -9,7 +10,9 @@ import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpVersion;
 import io.vertx.core.net.SocketAddress;
+import io.vertx.core.net.impl.ConnectionBase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -114,7 +117,7 @@ public final class HttpListeners {
     return vertx
         .createHttpServer(options)
         .connectionHandler(connectionHandler)
-        .requestHandler(handler)
+        .requestHandler(this::onRequest)
         .invalidRequestHandler(invalidRequestHandler)
         .listen(
             port < 0
@@ -136,6 +139,31 @@ public final class HttpListeners {
           LOG.info("Skipping unavailable listen address: address={}", host);
           return Future.succeededFuture(port);
         });
+  }
+
+  /// Delays a pipelined HTTP/1 request until the client has read the earlier responses. Otherwise a
+  /// client that never reads could fill the memory with them.
+  ///
+  /// It asks the Netty channel, because with TLS `writeQueueFull` changes only after all requests
+  /// of the current read have been handled.
+  private void onRequest(HttpServerRequest request) {
+    if (request.version() == HttpVersion.HTTP_2
+        || !(request.connection() instanceof ConnectionBase connection)
+        || connection.channel().isWritable()) {
+      handler.handle(request);
+      return;
+    }
+    var context = vertx.getOrCreateContext();
+    request.pause();
+    var _ =
+        connection
+            .channelHandlerContext()
+            .writeAndFlush(Unpooled.EMPTY_BUFFER)
+            .addListener(flushed -> {
+              if (flushed.isSuccess()) {
+                context.runOnContext(_ -> onRequest(request.resume()));
+              }
+            });
   }
 
   private static boolean isIpv6Unavailable(String host, Throwable cause) {

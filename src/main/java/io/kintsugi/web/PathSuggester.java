@@ -11,6 +11,8 @@ public final class PathSuggester {
   private static final int MAX_SUGGESTIONS = 3;
   private static final int MAX_PATH_LENGTH = 200;
 
+  private record Candidate(String path, int distance) {}
+
   private PathSuggester() {}
 
   /// Returns up to three paths, closest first.
@@ -19,10 +21,10 @@ public final class PathSuggester {
         requested.length() > MAX_PATH_LENGTH ? requested.substring(0, MAX_PATH_LENGTH) : requested;
     return paths.stream()
         .distinct()
-        .sorted(
-            Comparator.<String>comparingInt(path -> distance(text, path))
-                .thenComparing(Comparator.naturalOrder()))
+        .map(path -> new Candidate(path, distance(text, path)))
+        .sorted(Comparator.comparingInt(Candidate::distance).thenComparing(Candidate::path))
         .limit(MAX_SUGGESTIONS)
+        .map(Candidate::path)
         .toList();
   }
 

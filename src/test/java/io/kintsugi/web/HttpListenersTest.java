@@ -2,17 +2,25 @@ package io.kintsugi.web;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
+import io.vertx.core.Handler;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClientOptions;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
@@ -58,6 +66,39 @@ class HttpListenersTest {
               HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
           .listen(port)
           .onSuccess(ports::add);
+    }
+  }
+
+  @Test
+  void pipelinedRequestsWaitUntilTheClientReads() throws IOException {
+    int requests = 100;
+    var padding = Buffer.buffer(new byte[1 << 20]);
+    var bodies = new ConcurrentLinkedQueue<String>();
+    Handler<HttpServerRequest> handler =
+        request ->
+            request
+                .body()
+                .onSuccess(body -> {
+                  bodies.add(body.toString());
+                  request.response().end(padding);
+                });
+    int port =
+        new HttpListeners(vertx, new HttpServerOptions(), HOSTS, "--port", handler, handler)
+            .listen(0)
+            .await();
+    var request = "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n%s\r\nok";
+    var pipeline =
+        request.formatted("").repeat(requests - 1) + request.formatted("Connection: close\r\n");
+
+    try (var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port)) {
+      socket.setSoTimeout(30_000);
+      socket.getOutputStream().write(pipeline.getBytes(StandardCharsets.US_ASCII));
+      await().until(() -> !bodies.isEmpty());
+      await().during(Duration.ofMillis(500)).until(() -> bodies.size() < requests / 2);
+
+      long received = socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+      assertThat(received).isGreaterThan((long) requests * padding.length());
+      assertThat(bodies).hasSize(requests).containsOnly("ok");
     }
   }
 

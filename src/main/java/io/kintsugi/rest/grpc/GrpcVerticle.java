@@ -5,6 +5,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.proto.AdminProto;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.web.HttpListeners;
+import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -28,6 +29,11 @@ public final class GrpcVerticle extends VerticleBase {
   private static final int IDLE_SECONDS = 120;
   private static final int SERVER_ERROR = 500;
 
+  /// Bounds the memory of partly received messages.
+  static final int MAX_INCOMPLETE_REQUESTS = 128;
+
+  private final StalledRequestLimiter incompleteRequests =
+      new StalledRequestLimiter(MAX_INCOMPLETE_REQUESTS, HttpServerRequest::isEnded);
   private @Nullable GrpcServer server;
 
   @Override
@@ -59,6 +65,7 @@ public final class GrpcVerticle extends VerticleBase {
       RuntimeEnvironment env,
       TokenAuthenticator authenticator,
       ApiContract contract) {
+    incompleteRequests.admit(request);
     var encoding = request.getHeader("grpc-encoding");
     if (encoding != null && !encoding.equals("identity")) {
       rejectCompression(request);

@@ -84,6 +84,10 @@ public final class ApiOperation {
     return operation.getOpenAPIModel().getString("x-rate-limit", "admin");
   }
 
+  public boolean declaresBody() {
+    return operation.getRequestBody() != null;
+  }
+
   public boolean isPublic() {
     return permission.equals(PUBLIC);
   }

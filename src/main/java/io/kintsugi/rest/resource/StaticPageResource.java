@@ -32,19 +32,16 @@ public final class StaticPageResource {
       </html>
       """;
 
-  private final ApiContract contract;
+  /// Shared, so that anonymous clients that do not read it cannot each hold a copy in memory.
+  private final RestResponse document;
 
   public StaticPageResource(ApiContract contract) {
-    this.contract = contract;
+    document = new RestResponse.EncodedJson(RestResponse.OK, contract.document().toBuffer());
   }
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get(
-            "/openapi.json",
-            _ ->
-                Future.succeededFuture(
-                    new RestResponse.RawJson(RestResponse.OK, contract.document()))),
+        RestRoute.get("/openapi.json", _ -> Future.succeededFuture(document)),
         RestRoute.get("/docs", _ -> Future.succeededFuture(RestResponse.text(HTML, VIEWER_PAGE))),
         RestRoute.get("/docs/{file}", this::viewerFile));
   }

@@ -25,6 +25,9 @@ public sealed interface RestResponse {
   /// JSON without the envelope.
   record RawJson(int status, JsonObject body) implements RestResponse {}
 
+  /// JSON that is encoded once and shared by all responses.
+  record EncodedJson(int status, Buffer body) implements RestResponse {}
+
   record Text(int status, String contentType, String text) implements RestResponse {}
 
   /// A file from the class path, sent without being loaded into memory.

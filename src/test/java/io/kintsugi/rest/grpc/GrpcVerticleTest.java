@@ -32,6 +32,11 @@ import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpVersion;
+import io.vertx.core.http.PoolOptions;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.grpc.common.GrpcStatus;
@@ -44,6 +49,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -275,6 +281,33 @@ class GrpcVerticleTest {
     assertThat(outcome.trailers().get("x-request-id")).matches("[0-9a-f]{16}");
     var details = Base64.getDecoder().decode(outcome.trailers().get("kintsugi-error-details-bin"));
     assertThat(new String(details, StandardCharsets.UTF_8)).contains("object", "Urgent é");
+  }
+
+  @Test
+  void stalledRequestsAreLimitedAndDoNotLockOutOthers() {
+    int port =
+        requireNonNull(
+            vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("grpc"));
+    var http =
+        vertx.createHttpClient(
+            new HttpClientOptions()
+                .setProtocolVersion(HttpVersion.HTTP_2)
+                .setHttp2ClearTextUpgrade(false),
+            new PoolOptions().setHttp2MaxSize(4));
+    var resets = new AtomicInteger();
+    int excess = 10;
+    for (int i = 0; i < GrpcVerticle.MAX_INCOMPLETE_REQUESTS + excess; i++) {
+      var path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+      var request = http.request(HttpMethod.POST, port, "127.0.0.1", path).await();
+      request.response().onFailure(_ -> resets.incrementAndGet());
+      var messagePrefix = Buffer.buffer().appendByte((byte) 0).appendInt(200_000);
+      request.putHeader("content-type", "application/grpc").setChunked(true);
+      request.write(messagePrefix).await();
+    }
+
+    await().until(() -> resets.get() == excess);
+    client.call("ListScans", "{}", admin).result();
+    http.close().await();
   }
 
   @Test
