@@ -94,6 +94,30 @@ class DatabaseRollbackIT {
     assertFenced();
   }
 
+  /// Other nodes can commit past the lost changes before this node reconnects.
+  @Test
+  void changeLogReadDetectsRollbackAfterSequenceNumbersWereReused() {
+    catalog.call(SET_FENCE, UNFENCE);
+    long journaledSeq = catalog.put(session, BUCKET, "journaled").seq();
+    assertThat(catalog.call(READ_CHANGES, new ReadChanges(restoredSeq, 10, 10_000)).changes())
+        .hasSize(1);
+    var next = new ReadChanges(journaledSeq, 10, 10_000);
+    assertThat(catalog.call(READ_CHANGES, next).changes()).isEmpty();
+
+    catalog.sql(
+        """
+        WITH lost AS (DELETE FROM change WHERE seq = %d RETURNING *)
+        INSERT INTO change (seq, kind, body)
+        SELECT seq + i, kind, body FROM lost, generate_series(0, 1) i
+        """
+            .formatted(journaledSeq));
+    catalog.sql("UPDATE change_sequence SET seq = seq + 1");
+
+    assertThat(catalog.expectFailure(READ_CHANGES, next).detail("what")).isEqualTo("behind");
+    assertThat(catalog.expectFailure(FIND_OBJECT, new FindObject(BUCKET, "early", null)).text())
+        .contains("is fenced");
+  }
+
   @Test
   void fencedCatalogCanBeInspectedAndRebuilt() {
     catalog.call(SET_FENCE, new SetFence(FenceCode.BEHIND, "a backup was restored", null));

@@ -45,8 +45,10 @@ public final class ChangeLogRepository {
           + " (SELECT coalesce(max(b.m), 0)::int FROM bucket b), EXISTS (SELECT FROM rebuild)"
           + " FROM cluster c, change_sequence k";
 
+  /// Includes the change at the cursor, without its body, so that its replacement is noticed.
   private static final String READ =
-      "SELECT seq, kind, at, body::text FROM change WHERE seq > $1 ORDER BY seq LIMIT $2";
+      "SELECT seq, kind, at, CASE WHEN seq > $1 THEN body::text END FROM change"
+          + " WHERE seq >= $1 ORDER BY seq LIMIT $2";
 
   private final Database db;
   private final RuntimeEnvironment env;
@@ -87,10 +89,18 @@ public final class ChangeLogRepository {
       throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     // The cursor proves that this sequence number was once committed.
-    rollbackDetector.recordCommit(request.afterSeq(), rollbackDetector.watermark());
-    return db.query(READ, request.afterSeq(), request.max() + 1L)
-        .compose(rows ->
-            rows.size() == 0 ? verifyEndOfLog() : Future.succeededFuture(toPage(request, rows)));
+    var watermark = rollbackDetector.watermark();
+    rollbackDetector.recordCommit(request.afterSeq(), watermark);
+    return db.query(READ, request.afterSeq(), request.max() + 2L)
+        .compose(rows -> {
+          for (var row : rows) {
+            rollbackDetector.checkChange(
+                row.getLong(0), row.getOffsetDateTime(2).toInstant(), watermark);
+          }
+          rollbackDetector.requireNoRollback();
+          var page = toPage(request, rows);
+          return page.changes().isEmpty() ? verifyEndOfLog() : Future.succeededFuture(page);
+        });
   }
 
   /// Returns an empty page after checking that a rollback is not the reason it is empty.
@@ -108,6 +118,9 @@ public final class ChangeLogRepository {
     var changes = new ArrayList<Change>();
     long bytes = 0;
     for (var row : rows) {
+      if (row.getLong(0) == request.afterSeq()) {
+        continue;
+      }
       var body = row.getString(3);
       if (changes.size() == request.max()
           || (bytes + body.length() > request.maxBytes() && !changes.isEmpty())) {

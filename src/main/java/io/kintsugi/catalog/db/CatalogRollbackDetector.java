@@ -3,12 +3,16 @@ package io.kintsugi.catalog.db;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /// Detects that the database was replaced by an older state, for example by a restore or failover.
 ///
 /// Tracks the highest change sequence number this process has seen. A database that reports a lower
 /// one has lost changes, and writing to it would fork its history from the journal.
+///
+/// In a cluster, other nodes may reuse the lost sequence numbers before this process looks. The
+/// detector therefore also remembers the time of the newest change that the journal has read.
 public final class CatalogRollbackDetector {
   /// The detector's state, captured before a query because responses can arrive out of order.
   ///
@@ -19,6 +23,8 @@ public final class CatalogRollbackDetector {
   private long generation;
   private boolean enabled;
   private long seq;
+  private long newestReadSeq;
+  private @Nullable Instant newestReadAt;
   private @Nullable String rollbackReason;
 
   /// Starts detection from the database's current state.
@@ -32,6 +38,7 @@ public final class CatalogRollbackDetector {
     generation++;
     enabled = false;
     seq = 0;
+    newestReadSeq = 0;
     rollbackReason = null;
   }
 
@@ -58,6 +65,22 @@ public final class CatalogRollbackDetector {
               .formatted(databaseSeq, before.seq());
     }
     recordCommit(databaseSeq, before);
+  }
+
+  /// Compares a change with the one read earlier under its sequence number. The changes of a query
+  /// must be passed in ascending order.
+  public void checkChange(long changeSeq, Instant at, Watermark before) {
+    if (!enabled || before.generation() != generation || rollbackReason != null) {
+      return;
+    }
+    if (changeSeq > newestReadSeq) {
+      newestReadSeq = changeSeq;
+      newestReadAt = at;
+    } else if (changeSeq == newestReadSeq && !at.equals(newestReadAt)) {
+      rollbackReason =
+          "the database was rolled back while in use: change %d was replaced by another"
+              .formatted(changeSeq);
+    }
   }
 
   /// Returns a description of the detected rollback, or null if there is none.
