@@ -21,7 +21,7 @@ final class JoinPolicy {
   /// Returns why `node` cannot start while `other` is running, or null.
   static @Nullable String findConflict(NodeIdentity node, NodeIdentity other) {
     // The starting node holds the lock on that data directory, so the other process has ended.
-    if (node.location().equals(other.location())) {
+    if (node.hasSameDataDirectory(other)) {
       return null;
     }
     if (node.name().equals(other.name())) {

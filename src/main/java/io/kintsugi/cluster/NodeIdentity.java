@@ -18,4 +18,16 @@ record NodeIdentity(
   boolean isClustered() {
     return address != null;
   }
+
+  /// Machines cloned from one image may share a host name, but not a cluster address.
+  boolean hasSameDataDirectory(NodeIdentity other) {
+    return location.equals(other.location)
+        && (address == null
+            || other.address == null
+            || hostOf(address).equals(hostOf(other.address)));
+  }
+
+  private static String hostOf(String address) {
+    return address.substring(0, address.lastIndexOf(':'));
+  }
 }

@@ -21,15 +21,18 @@ final class NodeRegister implements AutoCloseable {
       """
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
 
-  /// Removes single nodes that ran under another name. Frees the leases of the node's previous
-  /// process, so that a restart need not wait for them to expire.
+  /// Removes single nodes that ran under another name, and former names of this node (see
+  /// [NodeIdentity#hasSameDataDirectory]). Frees the leases of the node's previous process, so that
+  /// a restart need not wait for them to expire.
   private static final String REGISTER =
       """
       WITH new (name, location, address, version, key_id, ca_fingerprint) AS (
         VALUES (?, ?, ?::text, ?, ?::integer, ?::text)
       ), renamed AS (
         DELETE FROM node n USING new
-         WHERE n.name <> new.name AND (n.address IS NULL OR n.location = new.location)
+         WHERE n.name <> new.name
+           AND (n.address IS NULL OR (n.location = new.location AND (new.address IS NULL
+                OR substring(n.address, '^.*:') = substring(new.address, '^.*:'))))
         RETURNING n.name
       ), freed AS (
         UPDATE lease SET lease_until = '-infinity', holder = ''

@@ -17,6 +17,8 @@ class JoinPolicyTest {
     "b, host-b:/data, 10.0.0.2:5701, 1.2.9,  ca,",
     "a, host-a:/data, 10.0.0.1:5701, 2.0.0,  new,",
     "a, host-b:/data, 10.0.0.2:5701, 1.2.3,  ca,    a node with this name is running at host-a",
+    "a, host-a:/data, 10.0.0.1:5702, 1.2.3,  ca,",
+    "a, host-a:/data, 10.0.0.2:5701, 1.2.3,  ca,    a node with this name is running at host-a",
     "b, host-b:/data,              , 1.2.3,    ,    must all be started with --cluster-address",
     "b, host-b:/data, 10.0.0.2:5701, 1.20.3, ca,    version 1.20.3 is incompatible",
     "b, host-b:/data, 10.0.0.2:5701, 1.2.3,  other, from another authority"

@@ -1,0 +1,29 @@
+package io.kintsugi.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.sql.SchemaMigrator;
+import io.kintsugi.sql.TestPostgres;
+import java.sql.SQLException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/// Tests which earlier registrations a starting node replaces (F3).
+class NodeRegisterIT {
+  @Test
+  void replacesFormerNameButNotAnotherMachineWithTheSameHostName() throws SQLException {
+    var database = TestPostgres.freshCatalog();
+    SchemaMigrator.migrate(database);
+    try (var register = new NodeRegister(database)) {
+      assertThat(register(register, "a", "10.0.0.1:5701")).containsExactly("a");
+      assertThat(register(register, "b", "10.0.0.2:5701")).containsExactly("a", "b");
+      assertThat(register(register, "c", "10.0.0.2:5702")).containsExactly("a", "c");
+    }
+  }
+
+  private static List<String> register(NodeRegister register, String name, String address) {
+    register.lockAndList();
+    register.commit(new NodeIdentity(name, "localhost:/data", address, "1.2.3", 7, "ca"));
+    return register.list().stream().map(entry -> entry.node().name()).toList();
+  }
+}
