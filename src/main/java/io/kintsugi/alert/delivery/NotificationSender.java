@@ -169,7 +169,9 @@ public final class NotificationSender {
           "Basic " + Base64.getEncoder().encodeToString(credentials.getBytes(UTF_8)));
     }
     var base = URI.create(requireNonNull(channel.url()).reveal());
-    var uri = base.resolve(base.getRawPath().replaceFirst("/+$", "") + "/api/v2/alerts");
+    // URI.resolve would take a path that starts with "//" for another host.
+    var path = base.getRawPath().replaceFirst("/+$", "") + "/api/v2/alerts";
+    var uri = URI.create(base.getScheme() + "://" + base.getRawAuthority() + path);
     return post(
         uri, options, NotificationFormat.alertmanager(notification, clock.instant()).toBuffer());
   }

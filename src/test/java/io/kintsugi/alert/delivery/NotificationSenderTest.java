@@ -131,4 +131,20 @@ class NotificationSenderTest {
     assertThat(ChannelEditor.apply(channel, channelChange("{'to':['e@f']}")).secret())
         .isEqualTo(new Secret("p"));
   }
+
+  @Test
+  void alertmanagerPathCannotSendStoredPasswordToAnotherServer() {
+    var channel =
+        ChannelEditor.create(
+            channelChange(
+                "{'name':'am','type':'alertmanager','username':'u','secret':'p','url':'%s'}"
+                    .formatted(receiver.url())));
+    try (var other = new WebhookReceiver()) {
+      var url = receiver.url() + "//127.0.0.1:" + other.port();
+      var changed = ChannelEditor.apply(channel, channelChange("{'url':'" + url + "'}"));
+      new NotificationSender(vertx, InstantSource.fixed(NOW)).send(changed, NOTIFICATION).await();
+      assertThat(other.requests).isEmpty();
+      assertThat(receiver.requests).hasSize(1);
+    }
+  }
 }
