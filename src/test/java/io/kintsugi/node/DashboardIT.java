@@ -103,6 +103,10 @@ class DashboardIT {
     browser.driver().executeScript("location.hash = arguments[0]", "#/" + route);
   }
 
+  private String textOf(String selector) {
+    return browser.driver().findElement(By.cssSelector(selector)).getText();
+  }
+
   private void assertPageWasNotReloadedOrTakenOver() {
     assertThat(browser.driver().executeScript("return window.intact")).isEqualTo(true);
     assertThat(browser.driver().findElements(By.cssSelector("main img"))).isEmpty();
@@ -124,6 +128,8 @@ class DashboardIT {
     browser.click("Start scan");
     browser.awaitText("#activity", "Corrupt shards\nphotos/bowl.jpg");
     browser.awaitText("#verdict", "1 object has reduced redundancy");
+    browser.awaitText("#activity", "Scan completed");
+    assertThat(textOf("#activity")).doesNotContain("Objects discovered");
 
     // This view does not poll, so only an event can update it.
     open("buckets?bucket=photos&key=bowl.jpg");
@@ -134,6 +140,32 @@ class DashboardIT {
     browser.awaitText("#activity", "Healed 1 shard");
     browser.awaitText("#verdict", "Your data is intact");
     assertPageWasNotReloadedOrTakenOver();
+  }
+
+  @Test
+  void spaceOfPulledDiskIsNotCountedAsFree() throws Exception {
+    open("");
+    browser.awaitText(".stats", "4 of 4");
+    var capacity = textOf(".stats").replaceFirst("(?s).*(% of .* used).*", "$1");
+    var disk = node.data().resolve("origins/disk-4");
+    var pulled = Files.move(disk, temp.resolve("pulled"));
+    try {
+      checkDiskUntil("disk-4", "3 of 4");
+      assertThat(textOf(".stats")).contains(capacity);
+    } finally {
+      Files.move(pulled, disk);
+      checkDiskUntil("disk-4", "4 of 4");
+    }
+  }
+
+  /// Health changes only after several consecutive checks.
+  private void checkDiskUntil(String origin, String healthyOrigins) {
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .untilAsserted(() -> {
+          admin("POST", "/api/v1/origins/" + origin + "/check", null);
+          assertThat(textOf(".stats")).contains(healthyOrigins);
+        });
   }
 
   @Test

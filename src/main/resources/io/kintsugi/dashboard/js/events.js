@@ -29,8 +29,14 @@ export function notifyChange(type = 'reload') {
   listeners.forEach((listener) => listener(type));
 }
 
+/** Routine events arrive continuously and would push damage and heals out of the recent ones. */
+function isRoutine({ type, data }) {
+  const name = data.event === 'events_omitted' ? data.omitted : data.event;
+  return type === 'metrics' || name === 'objects_discovered' || name?.endsWith('_progress');
+}
+
 function onEvent(event) {
-  if (event.type !== 'metrics' && !event.data.event?.endsWith('_progress')) {
+  if (!isRoutine(event)) {
     recentEvents.set([event, ...recentEvents.get()].slice(0, MAX_RECENT_EVENTS));
   }
   notifyChange(event.type);

@@ -23,9 +23,12 @@ function Verdict({ durability }) {
     </section>`;
 }
 
-/** Origins on the same device report the same space, so each device counts once. */
+/**
+ * Origins on the same device report the same space, so each device counts once. An origin that is
+ * down still reports its last known space, which cannot be used.
+ */
 function Capacity({ origins = [] }) {
-  const reporting = origins.filter((origin) => origin.total_bytes > 0);
+  const reporting = origins.filter((origin) => origin.total_bytes > 0 && origin.marker === 'ours' && origin.health !== 'unhealthy');
   const devices = [...new Map(reporting.map((origin) => [`${origin.node}/${origin.device ?? origin.id}`, origin])).values()];
   const total = devices.reduce((sum, device) => sum + device.total_bytes, 0);
   const free = devices.reduce((sum, device) => sum + device.free_bytes, 0);
