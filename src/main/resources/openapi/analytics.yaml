@@ -58,6 +58,10 @@ paths:
       tags: [analytics]
       x-permission: metrics:write
       x-rate-limit: worker
+      requestBody:
+        description: A Snappy-compressed WriteRequest with at most 10,000 samples
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
       responses:
         "200":
           description: Stored

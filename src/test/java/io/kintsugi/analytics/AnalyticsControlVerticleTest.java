@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.proto.AnalyticsProto.AnalyticsResponse;
 import io.kintsugi.proto.AnalyticsProto.InsertRequest;
 import io.kintsugi.proto.AnalyticsProto.InsertResponse;
+import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.rest.RestVerticle;
@@ -15,6 +16,7 @@ import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.io.ByteArrayOutputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -32,6 +34,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.apache.commons.compress.compressors.snappy.SnappyCompressorOutputStream;
 import org.duckdb.DuckDBConnection;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -256,6 +259,31 @@ class AnalyticsControlVerticleTest {
     assertThat(error.getString("message")).contains("more than 10000 series");
     assertThat(IntStream.range(0, 12).mapToLong(i -> count("narrow" + i)).sum()).isZero();
     post("/metrics", "{'key':'wide','value':1,'tags':{'id':'7'}}");
+  }
+
+  @Test
+  void storesRepeatedRemoteWriteOnceAndSkipsStalenessMarkers() throws Exception {
+    var series = RemoteWriteRequest.TimeSeries.newBuilder();
+    series.addLabelsBuilder().setName("__name__").setValue("job:up");
+    series.addPointsBuilder().setValue(1).setTimestampMillis(System.currentTimeMillis());
+    series.addPointsBuilder().setValue(Double.NaN).setTimestampMillis(System.currentTimeMillis());
+    for (int i = 0; i < 500; i++) {
+      series
+          .addPointsBuilder()
+          .setValue(Math.sqrt(i))
+          .setTimestampMillis(System.currentTimeMillis() - i);
+    }
+    var message = RemoteWriteRequest.newBuilder().addSeries(series).build().toByteArray();
+    var body = new ByteArrayOutputStream();
+    try (var snappy = new SnappyCompressorOutputStream(body, message.length)) {
+      snappy.write(message);
+    }
+
+    for (int attempt = 0; attempt < 2; attempt++) {
+      assertThat(binary("POST", "/api/v1/write", body.toByteArray()).statusCode()).isEqualTo(200);
+    }
+
+    assertThat(count("job.up")).isEqualTo(501);
   }
 
   @Test

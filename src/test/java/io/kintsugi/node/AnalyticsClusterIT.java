@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -144,7 +145,12 @@ class AnalyticsClusterIT {
   }
 
   @Test
-  void survivesLossOfLeaderAndReportsLossOfMajority() throws Exception {
+  void leaderKilledDuringIngestLosesAndDuplicatesNothing() throws Exception {
+    killLeaderDuringIngest();
+  }
+
+  /// Starts all processes, stores 30 batches and returns the id of the killed worker.
+  private int killLeaderDuringIngest() throws Exception {
     for (int id = 0; id <= 3; id++) {
       start(id);
     }
@@ -172,7 +178,13 @@ class AnalyticsClusterIT {
     kill(leader);
     writer.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     awaitExactly(30);
+    return leader;
+  }
 
+  @Test
+  @Tag("long")
+  void reportsLossOfMajorityAndRecovers() throws Exception {
+    int leader = killLeaderDuringIngest();
     int second = leader % 3 + 1;
     kill(second);
     var refused = insert(31).json();

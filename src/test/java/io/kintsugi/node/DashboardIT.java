@@ -255,6 +255,8 @@ class DashboardIT {
           browser.awaitText("main", text);
           browser.awaitAbsent("main .spinner-border");
         });
+    open("query");
+    browser.awaitText("main", "Run query");
     assertThat(browser.takeConsoleErrors()).isEmpty();
   }
 
