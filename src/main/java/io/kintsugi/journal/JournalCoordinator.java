@@ -154,7 +154,7 @@ final class JournalCoordinator {
     inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
     if (!result.isConsistent()) {
       LOG.error(
-          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'bin/kintsugi"
+          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'kintsugi"
               + " rebuild-catalog --dry-run' to see what the origins hold.",
           result.code(),
           result.reason());
@@ -502,7 +502,7 @@ final class JournalCoordinator {
     var text = "the catalog is fenced (" + consistency.code() + "): " + consistency.reason();
     return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING, FenceCode.FORKED)
             .contains(consistency.code())
-        ? text + "; run 'bin/kintsugi rebuild-catalog'"
+        ? text + "; run 'kintsugi rebuild-catalog'"
         : text;
   }
 }

@@ -215,6 +215,9 @@ class AccessControlIT {
         JsonObject.of("grants", JsonObject.of(".blocks", "WRITE")));
     assertThat(call("POST", "/api/v1/blocks", content, token).status()).isBetween(200, 201);
     assertThat(status("GET", file, token)).isEqualTo(403);
+    assertThat(call("PUT", "/api/v1/buckets/.blocks/content?key=a", content, token).status())
+        .isEqualTo(403);
+    assertThat(status("GET", "/api/v1/buckets/.trees/objects", adminToken)).isEqualTo(403);
   }
 
   @Test

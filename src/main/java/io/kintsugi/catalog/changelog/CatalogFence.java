@@ -74,10 +74,10 @@ public final class CatalogFence {
       case UNEXAMINED -> "The node is starting. Try again shortly.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
       case FORKED ->
-          "Run 'bin/kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"
+          "Run 'kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"
               + " from the origins.";
       default ->
-          "Run 'bin/kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a"
+          "Run 'kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a"
               + " preview.";
     };
   }

@@ -144,6 +144,15 @@ final class GrpcCallDispatcher {
         .onFailure(cause -> fail(call, requestId, cause));
   }
 
+  /// Runs `handler` for any valid token. No message of the call is delivered before that.
+  void runAuthenticated(GrpcServerRequest<?, ?> call, Runnable handler) {
+    call.pause();
+    authenticate(call)
+        .onSuccess(_ -> handler.run())
+        .onFailure(cause -> fail(call, TraceContext.newId(), cause))
+        .onComplete(_ -> call.resume());
+  }
+
   private static Future<Message> readMessage(GrpcServerRequest<Message, Message> call) {
     Promise<Message> message = Promise.promise();
     call.invalidMessageHandler(message::tryFail);

@@ -13,8 +13,7 @@ import io.vertx.grpc.server.GrpcServerRequest;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// Describes the services of one proto file to clients such as grpcurl. Like the OpenAPI document,
-/// the description is public.
+/// Describes the services of one proto file to clients such as grpcurl.
 final class GrpcReflectionHandler {
   private final FileDescriptor file;
 
@@ -27,7 +26,7 @@ final class GrpcReflectionHandler {
   }
 
   /// Registers both versions of the protocol, which have the same messages.
-  void register(GrpcServer server) {
+  void register(GrpcServer server, GrpcCallDispatcher dispatcher) {
     for (var version : List.of("v1", "v1alpha")) {
       ServiceMethod<ServerReflectionRequest, ServerReflectionResponse> method =
           ServiceMethod.server(
@@ -35,7 +34,7 @@ final class GrpcReflectionHandler {
               "ServerReflectionInfo",
               GrpcMessageEncoder.encoder(),
               GrpcMessageDecoder.decoder(ServerReflectionRequest.getDefaultInstance()));
-      server.callHandler(method, this::handle);
+      server.callHandler(method, call -> dispatcher.runAuthenticated(call, () -> handle(call)));
     }
   }
 

@@ -113,9 +113,11 @@ public final class GrpcVerticle extends VerticleBase {
     }
     var created = GrpcServer.server(vertx, options);
     var file = AdminProto.getDescriptor();
-    new GrpcCallDispatcher(env, authenticator, contract, config().getString("version", "unknown"))
-        .register(created, file);
-    new GrpcReflectionHandler(file).register(created);
+    var dispatcher =
+        new GrpcCallDispatcher(
+            env, authenticator, contract, config().getString("version", "unknown"));
+    dispatcher.register(created, file);
+    new GrpcReflectionHandler(file).register(created, dispatcher);
     return created;
   }
 }

@@ -66,6 +66,16 @@ public final class ObjectResource {
         RestRoute.delete(CONTENT, this::delete));
   }
 
+  /// The names of internal buckets start with a dot. Their content is reachable only through the
+  /// APIs that own it.
+  private static String requireUserBucket(RestRequest httpRequest) {
+    var bucket = httpRequest.bucket();
+    if (bucket.startsWith(".")) {
+      throw KintsugiException.of(FailureCode.FORBIDDEN, "Bucket " + bucket + " is internal");
+    }
+    return bucket;
+  }
+
   private static String requireKey(RestRequest httpRequest) {
     var key = ContentRequests.requireKey(httpRequest);
     if (key.getBytes(UTF_8).length > MAX_KEY_BYTES || key.indexOf('\0') >= 0) {
@@ -76,7 +86,7 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
-    var bucket = httpRequest.bucket();
+    var bucket = requireUserBucket(httpRequest);
     var request =
         httpRequest.query(query ->
             new ListObjects(
@@ -114,7 +124,7 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> download(RestRequest httpRequest) {
-    var bucket = httpRequest.bucket();
+    var bucket = requireUserBucket(httpRequest);
     var key = requireKey(httpRequest);
     if (httpRequest.isHead()) {
       return env.bus()
@@ -153,7 +163,7 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> upload(RestRequest httpRequest) {
-    var bucket = httpRequest.bucket();
+    var bucket = requireUserBucket(httpRequest);
     var key = requireKey(httpRequest);
     var type = httpRequest.header("Content-Type");
     var condition = ContentRequests.condition(httpRequest);
@@ -167,7 +177,7 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
-    var bucket = httpRequest.bucket();
+    var bucket = requireUserBucket(httpRequest);
     var key = requireKey(httpRequest);
     var keys = List.of(new DeleteKey(key, null, ContentRequests.condition(httpRequest)));
     return env.bus()
@@ -185,7 +195,7 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> shardMap(RestRequest httpRequest) {
-    var request = new FindObject(httpRequest.bucket(), requireKey(httpRequest), null);
+    var request = new FindObject(requireUserBucket(httpRequest), requireKey(httpRequest), null);
     int first = httpRequest.query(query -> query.requiredInt("start"));
     return env.bus()
         .request(CatalogContract.FIND_OBJECT, request)

@@ -301,6 +301,7 @@ class GrpcVerticleTest {
       var request = http.request(HttpMethod.POST, port, "127.0.0.1", path).await();
       request.response().onFailure(_ -> resets.incrementAndGet());
       var messagePrefix = Buffer.buffer().appendByte((byte) 0).appendInt(200_000);
+      admin.forEach(request::putHeader);
       request.putHeader("content-type", "application/grpc").setChunked(true);
       request.write(messagePrefix).await();
     }
@@ -395,9 +396,10 @@ class GrpcVerticleTest {
   }
 
   @Test
-  void reflectionDescribesServicesWithoutToken() throws Exception {
-    var listed =
-        client.call("ServerReflectionInfo", "{\"list_services\": \"\"}", Map.of()).result();
+  void reflectionDescribesServicesToTokenHolders() throws Exception {
+    assertThat(client.call("ServerReflectionInfo", "{\"list_services\": \"\"}", Map.of()).status())
+        .isEqualTo(GrpcStatus.UNAUTHENTICATED);
+    var listed = client.call("ServerReflectionInfo", "{\"list_services\": \"\"}", admin).result();
     assertThat(listed.getJsonObject("list_services_response").encode())
         .contains("kintsugi.admin.v1.Status");
     var found =
@@ -405,7 +407,7 @@ class GrpcVerticleTest {
             .call(
                 "ServerReflectionInfo",
                 "{\"file_containing_symbol\": \"kintsugi.admin.v1.Admin.StartScan\"}",
-                Map.of())
+                admin)
             .result();
     var file =
         found
@@ -419,7 +421,7 @@ class GrpcVerticleTest {
                 .call(
                     "ServerReflectionInfo",
                     "{\"file_containing_symbol\": \"kintsugi.admin.v1.No\"}",
-                    Map.of())
+                    admin)
                 .result()
                 .fieldNames())
         .contains("error_response");
