@@ -45,6 +45,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.Bucket;
 import software.amazon.awssdk.services.s3.model.BucketAlreadyOwnedByYouException;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
@@ -305,6 +306,25 @@ class AccessControlIT {
             (s3, b) -> s3.abortMultipartUpload(r -> r.bucket(b).key("k").uploadId(upload))),
         new S3Call("CreateBucket", WRITE, (s3, b) -> s3.createBucket(r -> r.bucket(b))),
         new S3Call("DeleteBucket", OWNER, (s3, b) -> s3.deleteBucket(r -> r.bucket(b))),
+        new S3Call(
+            "GetBucketLifecycle",
+            READ,
+            (s3, b) -> s3.getBucketLifecycleConfiguration(r -> r.bucket(b))),
+        new S3Call(
+            "DeleteBucketLifecycle", OWNER, (s3, b) -> s3.deleteBucketLifecycle(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketLifecycle",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketLifecycleConfiguration(r ->
+                    r.bucket(b)
+                        .lifecycleConfiguration(c ->
+                            c.rules(
+                                LifecycleRule.builder()
+                                    .status("Disabled")
+                                    .filter(f -> f.prefix("x"))
+                                    .expiration(x -> x.days(1))
+                                    .build())))),
         new S3Call(
             "PutBucketVersioning",
             OWNER,

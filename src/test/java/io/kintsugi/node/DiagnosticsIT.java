@@ -96,6 +96,28 @@ class DiagnosticsIT {
   }
 
   @Test
+  void tasksListsAndControlsDrain() throws Exception {
+    cli("buckets add drained --layout 2+1");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("drained", "k", NodeS3Client.randomBytes(2, 1_000_000));
+    }
+    node.rest().awaitFullRedundancy();
+    var origin = cli("explain drained/k --json").json().findValue("origin").asText();
+    node.rest().post("/admin/system/stop", "{}");
+    try {
+      node.rest().post("/api/v1/origins/" + origin + "/drain", "{\"action\":\"start\"}");
+      assertThat(cli("tasks").out()).containsPattern("drain/" + origin + " +drain +waiting");
+
+      cli("tasks pause drain/" + origin);
+      assertThat(cli("tasks").out()).containsPattern("drain/" + origin + " +drain +paused");
+      cli("tasks cancel drain/" + origin);
+      assertThat(cli("tasks").out()).doesNotContain("drain/");
+    } finally {
+      node.rest().post("/admin/system/start", "{}");
+    }
+  }
+
+  @Test
   void failingDiskRaisesAlertThatSuggestsDrain() throws Exception {
     await()
         .atMost(TIMEOUT)
