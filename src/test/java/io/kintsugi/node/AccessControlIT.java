@@ -74,7 +74,7 @@ class AccessControlIT {
 
   /// The operations other than GET that change nothing, and so may have a read permission.
   private static final Set<String> READ_ONLY_POSTS =
-      Set.of("POST /api/v1/session", "POST /api/v1/monitoring/rules/dry-run");
+      Set.of("POST /compute", "POST /api/v1/session", "POST /api/v1/monitoring/rules/dry-run");
 
   private record S3Call(String operation, GrantLevel level, BiConsumer<S3Client, String> call) {}
 
@@ -159,7 +159,7 @@ class AccessControlIT {
       assertThat(status(method, path, token)).as(operation).isEqualTo(403);
       if (method.equals("GET")) {
         assertThat(status("HEAD", path, null)).as(operation).isEqualTo(401);
-      } else if (!READ_ONLY_POSTS.contains(operation) && !operation.equals("POST /compute")) {
+      } else if (!READ_ONLY_POSTS.contains(operation)) {
         assertThat(required).as(operation).isNotIn("monitoring:read", "data:read");
       }
     }

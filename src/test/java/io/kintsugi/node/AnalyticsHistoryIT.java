@@ -9,6 +9,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,31 @@ class AnalyticsHistoryIT {
 
   private static JsonObject get(RestTestClient client, String path) {
     return client.get(path).json();
+  }
+
+  @Test
+  @Tag("long")
+  void clusterNodesShareOneSetOfPartitions() throws Exception {
+    var verticles = Path.of("verticles.json").toAbsolutePath().toString();
+    try (var cluster = new RunningCluster(directory)) {
+      var first = cluster.add("n1", "--verticles", verticles);
+      var second = cluster.add("n2", "--verticles", verticles);
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(second.rest().get("/api/v1/analytics/workers").findValues("members"))
+                  .hasSize(8)
+                  .allMatch(members -> members.size() == 2));
+      try (var writer = new RestTestClient(URI.create(first.httpUrl()).getPort());
+          var reader = new RestTestClient(URI.create(second.httpUrl()).getPort())) {
+        assertThat(writer.call("POST", "/metrics", "{\"key\":\"a\",\"value\":7}").status())
+            .isEqualTo(200);
+        await()
+            .atMost(TIMEOUT)
+            .untilAsserted(
+                () -> assertThat(get(reader, "/analytics").getDouble("average")).isEqualTo(7));
+      }
+    }
   }
 
   @Test
