@@ -6,7 +6,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
-import io.kintsugi.contract.model.ScanWindows;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -65,7 +64,7 @@ public final class PolicyContract {
   /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second for all scanners of a node; 0
   ///   means unlimited
   /// @param priorityBuckets buckets that are scanned first
-  /// @param scanWindows when scans below High priority may run; see [ScanWindows]
+  /// @param scanWindows when scans below High priority may run; see `ScanWindows`
   /// @param maxVerificationAgeMillis by bucket, how long its data may go without being read in full
   public record ScanPolicy(
       long version,

@@ -18,6 +18,7 @@ class LocalAccessPolicyTest {
   @CsvSource({
     "localhost, 9000,",
     "LOCALHOST, 9000,",
+    "localhost, 9000, https://localhost:9000",
     "127.0.0.1, 9000, http://127.0.0.1:9000",
     "::1, 9000, http://[::1]:9000",
     "[::1], 9000, http://[::1]:9000",
@@ -37,7 +38,7 @@ class LocalAccessPolicyTest {
     "127.0.0.1.evil.example, 9000,",
     "localhost, 9000, http://evil.example",
     "localhost, 9000, http://localhost:3000",
-    "localhost, 9000, https://localhost:9000",
+    "localhost, 9000, https://localhost:3000",
     "localhost, 9000, null",
     "127.0.0.1, 9000, http://localhost:9000"
   })
