@@ -124,6 +124,9 @@ components:
         audit:
           $ref: "#/components/schemas/Duration"
           description: How long audit entries are kept; at least one day
+        metrics:
+          $ref: "#/components/schemas/Duration"
+          description: How long stored metrics are kept; a dry run does not count them
       additionalProperties: false
 
     BucketRetentionPolicy:

@@ -11,6 +11,7 @@ import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.ClusterRouter;
@@ -73,6 +74,8 @@ final class AnalyticsProcess {
               config.dataDir().toString(),
               "snapshotEntries",
               config.snapshotEntries());
+      // Without a catalog there is no retention policy to read.
+      worker.put("hourRetentionMillis", RetentionPolicy.DEFAULT.metricsMillis());
       if (config.databaseFile() != null) {
         worker.put("databaseFile", config.databaseFile().toString());
       }

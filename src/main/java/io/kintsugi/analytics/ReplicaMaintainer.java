@@ -11,6 +11,9 @@ import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.Founder;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.JoinPartition;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -232,13 +235,31 @@ final class ReplicaMaintainer {
     };
   }
 
+  /// While the retention policy cannot be read, samples are rolled up but not deleted.
   private void rollUp() {
+    var configured = config.getLong("hourRetentionMillis");
+    var retentionMillis =
+        configured != null
+            ? Future.succeededFuture(configured)
+            : env.bus()
+                .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(null))
+                .map(RetentionPolicy::metricsMillis);
+    retentionMillis
+        .onFailure(cause ->
+            LOG.warn("Cannot read the retention of metrics cause=\"{}\"", cause.getMessage()))
+        .otherwise(Long.MAX_VALUE)
+        .onSuccess(this::proposeRollUp);
+  }
+
+  private void proposeRollUp(long retentionMillis) {
     long now = env.clock().millis();
+    long rawMillis = setting("rawRetentionMillis", Duration.ofDays(7)).toMillis();
+    long minuteMillis = setting("minuteRetentionMillis", Duration.ofDays(14)).toMillis();
     var command =
         new PartitionCommand.RollUp(
-            now - setting("rawRetentionMillis", Duration.ofDays(7)).toMillis(),
-            now - setting("minuteRetentionMillis", Duration.ofDays(14)).toMillis(),
-            now - setting("hourRetentionMillis", Duration.ofDays(400)).toMillis());
+            now - Math.min(rawMillis, retentionMillis),
+            now - Math.min(minuteMillis, retentionMillis),
+            now - retentionMillis);
     for (var replica : replicas) {
       if (replica.leads()) {
         WorkerRequestHandler.awaitRaft(() ->

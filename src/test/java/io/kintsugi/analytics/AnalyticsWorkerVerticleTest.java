@@ -14,10 +14,14 @@ import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -142,7 +146,16 @@ class AnalyticsWorkerVerticleTest {
     awaitCount(160);
 
     node.undeploy(deployment).await();
-    deployWorker(node, "1", rollUp.put("hourRetentionMillis", 0));
+    deployWorker(node, "1", JsonObject.of("rollUpMillis", 1_000));
+    awaitCount(160);
+    ingest(12);
+    awaitCount(176);
+
+    // Nothing was deleted while the policy was unreadable. Its period covers every resolution.
+    var policy = new RetentionPolicy(1, List.of(), 1_000, 1_000, 1_000, 1_000);
+    VertxEnvironment.of(node, new JsonObject())
+        .bus()
+        .handle(RetentionContract.GET_RETENTION_POLICY, _ -> Future.succeededFuture(policy));
     awaitCount(0);
   }
 

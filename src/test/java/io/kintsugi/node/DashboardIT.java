@@ -136,6 +136,8 @@ class DashboardIT {
     browser.awaitText("#shards li", "Corrupt");
     admin("PUT", "/admin/policy/heal", "{\"auto_heal_enabled\": true}");
     browser.awaitText("#shards li", "Verified");
+    browser.awaitText("#shards li", "Last deep check");
+    browser.awaitText("#shards tbody", "Healed");
     open("");
     browser.awaitText("#activity", "Healed 1 shard");
     browser.awaitText("#verdict", "Your data is intact");
@@ -237,6 +239,53 @@ class DashboardIT {
   }
 
   @Test
+  void retentionRuleIsPreviewedSavedAndApplied() throws Exception {
+    var content = "/api/v1/buckets/logs/content?key=";
+    var policy = "/admin/policy/retention/buckets/logs";
+    admin("PUT", "/api/v1/buckets/logs", "{}");
+    admin("PUT", content + "tmp/a", "old");
+    admin("PUT", content + "kept", "old");
+    new NodeDatabase(node.data())
+        .query(
+            "UPDATE object SET created = created - interval '3 days' WHERE key IN ('tmp/a', 'kept') RETURNING key");
+    open("retention?bucket=logs");
+    browser.awaitText("#rules", "The global rules apply");
+    browser.click("Add rule");
+    browser.type("input[name=id]", "temporary");
+    browser.type("input[name=prefix]", "tmp/");
+    browser.type("input[name=expire_after]", "2d", Keys.ENTER);
+    browser.awaitText("#preview", "Objects: 1 (3 B)\nlogs/tmp/a");
+    assertThat(admin("GET", policy, null).getJsonArray("rules")).isEmpty();
+
+    browser.click("Save");
+    browser.awaitText("#rules", "Objects after 2d");
+    browser.click("Sweep now");
+    browser.awaitText("dialog", "Start a sweep?");
+    browser.click("Sweep now");
+    browser.awaitText("#sweep", "Objects: 1");
+    assertThat(call(adminToken, "GET", content + "tmp/a", null).status()).isEqualTo(404);
+    assertThat(call(adminToken, "GET", content + "kept", null).status()).isEqualTo(200);
+
+    browser.click("Remove");
+    browser.click("Preview");
+    browser.click("Save");
+    browser.awaitText("#rules", "No rules");
+    browser.click("Change");
+    browser.type("input[name=metrics]", "90d", Keys.ENTER);
+    browser.click("Save");
+    browser.awaitText("#history", "Metrics\n90d");
+  }
+
+  @Test
+  void originDialogShowsDeviceHealth() {
+    open("origins");
+    browser.click("Manage");
+    browser.awaitText("dialog", "SMART");
+    browser.driver().findElement(By.cssSelector("dialog .btn-close")).click();
+    browser.awaitAbsent("dialog");
+  }
+
+  @Test
   void everyPageLoadsWithoutErrors() {
     browser.takeConsoleErrors();
     Map.of(
@@ -257,6 +306,8 @@ class DashboardIT {
         });
     open("query");
     browser.awaitText("main", "Run query");
+    open("retention");
+    browser.awaitText("#rules", "No rules");
     assertThat(browser.takeConsoleErrors()).isEmpty();
   }
 

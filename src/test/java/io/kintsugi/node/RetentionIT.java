@@ -82,7 +82,7 @@ class RetentionIT {
     }
     sql("UPDATE object SET created = created - interval '3 days' RETURNING key");
     store.put("plain", "tmp/new", BODY);
-    cli("retention add keep --bucket exempt --prefix= --set abort_uploads_after=7d");
+    cli("retention add keep --bucket exempt --prefix= --set enabled=false");
     var add = "retention add tmp --prefix tmp/ --set expire_after=2d";
 
     assertThat(cli(add + " --dry-run").out())
@@ -99,6 +99,25 @@ class RetentionIT {
     assertThat(store.find("plain", "kept")).isNotNull();
     assertThat(store.find("exempt", "tmp/old")).isNotNull();
     assertThat(cli("retention remove tmp").out()).contains("No global rules");
+  }
+
+  @Test
+  void noRuleExpiresInternalBuckets() throws Exception {
+    store.createBucket("internal");
+    store.put("internal", "block", BODY);
+    sql(
+        "UPDATE object SET created = created - interval '3 days' WHERE key = 'block' RETURNING key");
+    sql("UPDATE bucket SET name = '.blocks' WHERE name = 'internal' RETURNING name");
+    var add = "retention add blocks --prefix block --set expire_after=2d";
+
+    assertThat(cli(add + " --dry-run").out()).doesNotContain(".blocks");
+    cli(add);
+    sweep();
+    cli("retention remove blocks");
+
+    assertThat(sql("SELECT key FROM object WHERE key = 'block'")).hasSize(1);
+    node.rest().expectError("PUT", POLICY + "/buckets/.blocks", "{}", 404);
+    sql("UPDATE bucket SET name = 'internal' WHERE name = '.blocks' RETURNING name");
   }
 
   @Test
@@ -157,7 +176,7 @@ class RetentionIT {
     assertThat(cli(set + " --dry-run --json").json().findValuesAsText("count"))
         .containsExactly("1", "1", "1");
 
-    cli(set);
+    assertThat(cli(set + " metrics=30d").out()).contains("metrics for 30d");
     assertThat(sweep().findValuesAsText("count")).containsExactly("1", "1");
     cli("gc run");
     await()
@@ -172,6 +191,7 @@ class RetentionIT {
       textBlock =
           """
           {'alerts':'0s'}                                           | 400 | alerts
+          {'metrics':'0s'}                                          | 400 | metrics
           {'finished_tasks':'-1d'}                                  | 400 | finished_tasks
           {'rules':[{'id':'a','prefix':'','expire_after':'0d'}]}    | 400 | rules[0].expire_after
           {'rules':[{'id':'a','expire_after':'1d'}]}                | 400 | prefix

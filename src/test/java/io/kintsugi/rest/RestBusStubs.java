@@ -119,6 +119,9 @@ import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.retention.ExpiryKind;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
@@ -176,6 +179,7 @@ public final class RestBusStubs {
     stubScans();
     stubHeals();
     stubStorage();
+    stubRetention();
   }
 
   public void reset() {
@@ -315,6 +319,19 @@ public final class RestBusStubs {
             16,
             50_000),
         new SystemState(2, "ahm-001", status, AT, 10_000, 1_000));
+  }
+
+  private void stubRetention() {
+    stub(RetentionContract.GET_RETENTION_POLICY, _ -> RetentionPolicy.DEFAULT);
+    stub(RetentionContract.CHANGE_RETENTION_POLICY, _ -> RetentionPolicy.DEFAULT);
+    var totals = List.of(new RetentionContract.ExpiryTotal(ExpiryKind.OBJECTS, 1, 100));
+    var report =
+        new RetentionContract.SweepReport(
+            RetentionContract.SweepState.COMPLETED, AT, AT, 1, 1, 2, totals, List.of(), null);
+    stub(RetentionContract.DRY_RUN, _ -> report);
+    stub(RetentionContract.START_SWEEP, _ -> report);
+    stub(RetentionContract.GET_SWEEP, _ -> report);
+    stub(RetentionContract.CANCEL_SWEEP, _ -> report);
   }
 
   private void stubScans() {

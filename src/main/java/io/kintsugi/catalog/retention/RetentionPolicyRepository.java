@@ -42,7 +42,8 @@ public final class RetentionPolicyRepository {
   private static final String LIST_BUCKETS =
       """
       SELECT b.name, coalesce(jsonb_array_length(p.json::jsonb -> 'rules'), 0) > 0
-        FROM bucket b LEFT JOIN policy p ON p.name = 'retention/' || b.name ORDER BY b.name
+        FROM bucket b LEFT JOIN policy p ON p.name = 'retention/' || b.name
+       WHERE NOT starts_with(b.name, '.') ORDER BY b.name
       """;
 
   private final Database db;
@@ -100,8 +101,13 @@ public final class RetentionPolicyRepository {
         .map(RetentionPolicy::rules);
   }
 
+  /// Refuses internal buckets, whose names start with a dot. They hold content-addressed blocks and
+  /// staged uploads, which no rule may delete.
   static Future<ObjectRowMapper.LockedBucket> lockBucket(SqlConnection tx, String name) {
     SqlIds.requireText("bucket", name);
+    if (name.startsWith(".")) {
+      throw CatalogErrors.bucketNotFound(name);
+    }
     return ObjectRowMapper.lockBucket(tx, name)
         .map(buckets -> {
           var bucket = buckets.get(name);
@@ -137,6 +143,7 @@ public final class RetentionPolicyRepository {
             requireNonNullElse(change.rules(), current.rules()),
             requireNonNullElse(change.tasksMillis(), current.tasksMillis()),
             requireNonNullElse(change.alertsMillis(), current.alertsMillis()),
-            requireNonNullElse(change.auditMillis(), current.auditMillis())));
+            requireNonNullElse(change.auditMillis(), current.auditMillis()),
+            requireNonNullElse(change.metricsMillis(), current.metricsMillis())));
   }
 }

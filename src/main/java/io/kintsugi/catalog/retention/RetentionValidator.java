@@ -42,6 +42,7 @@ final class RetentionValidator {
     checkAge("finished_tasks", policy.tasksMillis());
     checkAge("alerts", policy.alertsMillis());
     checkAge("audit", policy.auditMillis());
+    checkAge("metrics", policy.metricsMillis());
     // Otherwise a change of this policy could erase its own audit entry at once.
     require(policy.auditMillis() >= Duration.ofDays(1).toMillis(), "audit", "must be at least 1d");
     require(
@@ -67,8 +68,10 @@ final class RetentionValidator {
         rule.keepNoncurrent() == 0 || rule.noncurrentAfterMillis() != null,
         path + ".keep_noncurrent",
         "requires noncurrent_after");
+    // A disabled rule needs no action: it exempts its bucket from the global rules.
     require(
-        rule.expireAfterMillis() != null
+        !rule.enabled()
+            || rule.expireAfterMillis() != null
             || rule.noncurrentAfterMillis() != null
             || rule.removeDeleteMarkers()
             || rule.abortUploadsAfterMillis() != null,

@@ -96,7 +96,7 @@ public final class RetentionCommand extends Subcommand {
       @Parameters(
               arity = "1..*",
               paramLabel = "FIELD=VALUE",
-              description = "Sets finished_tasks, alerts or audit, such as alerts=30d.")
+              description = "Sets finished_tasks, alerts, audit or metrics, such as alerts=30d.")
           Map<String, String> fields) {
     return apply(new Scope(), dryRun, PolicyCommand.parseFields(fields));
   }
@@ -142,10 +142,12 @@ public final class RetentionCommand extends Subcommand {
               if (policy.has("audit")) {
                 out()
                     .printf(
-                        "Finished tasks are kept for %s, alerts for %s and audit entries for %s.%n",
+                        "Finished tasks are kept for %s, alerts for %s, audit entries for %s"
+                            + " and metrics for %s.%n",
                         policy.path("finished_tasks").asText(),
                         policy.path("alerts").asText(),
-                        policy.path("audit").asText());
+                        policy.path("audit").asText(),
+                        policy.path("metrics").asText());
               }
               if (policy.path("rules").isEmpty()) {
                 out()

@@ -70,13 +70,14 @@ public final class RetentionContract {
       @Nullable List<RetentionRule> rules,
       @Nullable Long tasksMillis,
       @Nullable Long alertsMillis,
-      @Nullable Long auditMillis) {
+      @Nullable Long auditMillis,
+      @Nullable Long metricsMillis) {
     public ChangeRetentionPolicy {
       rules = rules == null ? null : List.copyOf(rules);
     }
 
     public static ChangeRetentionPolicy ofBucket(String bucket, List<RetentionRule> rules) {
-      return new ChangeRetentionPolicy(bucket, null, rules, null, null, null);
+      return new ChangeRetentionPolicy(bucket, null, rules, null, null, null, null);
     }
   }
 

@@ -12,13 +12,15 @@ public record RetentionPolicy(
     List<RetentionRule> rules,
     long tasksMillis,
     long alertsMillis,
-    long auditMillis) {
+    long auditMillis,
+    long metricsMillis) {
   public static final RetentionPolicy DEFAULT =
       new RetentionPolicy(
           0,
           List.of(),
           Duration.ofDays(30).toMillis(),
           Duration.ofDays(90).toMillis(),
+          Duration.ofDays(400).toMillis(),
           Duration.ofDays(400).toMillis());
 
   public RetentionPolicy {

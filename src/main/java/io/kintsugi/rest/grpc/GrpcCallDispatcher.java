@@ -18,6 +18,7 @@ import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.PolicyResource;
+import io.kintsugi.rest.resource.RetentionResource;
 import io.kintsugi.rest.resource.ScanResource;
 import io.kintsugi.rest.resource.SystemResource;
 import io.kintsugi.rest.support.RestRequest;
@@ -48,8 +49,9 @@ import org.slf4j.LoggerFactory;
 /// Runs each gRPC method as the REST operation of the same name.
 ///
 /// A call passes the operation's access rule, schemas and handler, so the two protocols cannot
-/// differ in permissions, rate limits, auditing or validation. The message's `id` field is the path
-/// parameter, and its other fields are the query of a GET or the body of any other operation.
+/// differ in permissions, rate limits, auditing or validation. The message's `id` or `name` field
+/// is the path parameter, and its other fields are the query of a GET or the body of any other
+/// operation.
 final class GrpcCallDispatcher {
   private static final Logger LOG = LoggerFactory.getLogger(GrpcCallDispatcher.class);
   private static final String WATCH_SCAN = "WatchScan";
@@ -81,6 +83,7 @@ final class GrpcCallDispatcher {
                 scans.routes(),
                 new HealResource(env).routes(),
                 new PolicyResource(env).routes(),
+                new RetentionResource(env).routes(),
                 health.routes(),
                 new MetricsResource(env, health).routes())
             .flatMap(List::stream)
@@ -169,18 +172,20 @@ final class GrpcCallDispatcher {
 
   private Future<JsonObject> invoke(
       GrpcServerRequest<?, ?> call, ApiOperation operation, RestRoute route, RestRequest request) {
-    var caller = callerOf(call, requireNonNull(request.principal()), request.pathParam("id"));
+    var caller =
+        callerOf(
+            call, requireNonNull(request.principal()), request.pathParam(pathParameter(operation)));
     return access
         .runAudited(caller, operation, () -> route.handler().apply(request))
         .map(GrpcCallDispatcher::toJson);
   }
 
   private static RestAccessControl.Caller callerOf(
-      GrpcServerRequest<?, ?> call, Principal principal, String taskId) {
+      GrpcServerRequest<?, ?> call, Principal principal, String target) {
     return new RestAccessControl.Caller(
         principal,
         call.connection().remoteAddress(),
-        (call.fullMethodName() + " " + taskId).strip());
+        (call.fullMethodName() + " " + target).strip());
   }
 
   /// A request with an Origin header comes from a web page, which does not count as local.
@@ -204,11 +209,22 @@ final class GrpcCallDispatcher {
                 }));
   }
 
+  private static String pathParameter(ApiOperation operation) {
+    return operation.path().contains("{name}") ? "name" : "id";
+  }
+
   private static RestRequest toRequest(
       Message message, ApiOperation operation, Principal principal) {
     var fields = ProtoJsonMapper.toJson(message);
+    var parameter = pathParameter(operation);
     var path =
-        fields.remove("id") instanceof String id ? Map.of("id", id) : Map.<String, String>of();
+        fields.remove(parameter) instanceof String value
+            ? Map.of(parameter, value)
+            : Map.<String, String>of();
+    // Protobuf cannot tell an empty repeated field from an absent one.
+    if (!fields.containsKey("rules") && fields.remove("clear_rules") != null) {
+      fields.put("rules", new JsonArray());
+    }
     var query = MultiMap.caseInsensitiveMultiMap();
     if (operation.method().equals("GET")) {
       for (var field : fields) {

@@ -84,7 +84,8 @@ public final class RetentionResource {
                 : null,
             body.durationMillis("finished_tasks"),
             body.durationMillis("alerts"),
-            body.durationMillis("audit")));
+            body.durationMillis("audit"),
+            body.durationMillis("metrics")));
   }
 
   private static RetentionRule readRule(JsonFieldReader rule) {
@@ -108,6 +109,7 @@ public final class RetentionResource {
       putAge(body, "finished_tasks", policy.tasksMillis());
       putAge(body, "alerts", policy.alertsMillis());
       putAge(body, "audit", policy.auditMillis());
+      putAge(body, "metrics", policy.metricsMillis());
     }
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
   }

@@ -5,10 +5,10 @@ import * as format from './format.js';
 const TOAST_MILLIS = 6_000;
 
 const TONES = {
-  success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up'],
+  success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up', 'passed'],
   info: ['running', 'scanning', 'healing', 'started', 'info', 'draining', 'returning'],
   warning: ['degraded', 'warning', 'paused', 'blocked', 'away', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable'],
-  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'absent', 'lost', 'hung', 'misconfigured', 'down'],
+  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'absent', 'lost', 'hung', 'misconfigured', 'down', 'failing', 'device-failing'],
 };
 
 export function toneOf(status) {

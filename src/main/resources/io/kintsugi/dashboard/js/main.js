@@ -11,6 +11,7 @@ import { LoginPage } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
+import { RetentionPage } from './pages/retention.js';
 import { TasksPage } from './pages/tasks.js';
 
 const SESSION_RETRY_MILLIS = 2_000;
@@ -24,6 +25,7 @@ const PAGES = [
   { name: 'query', title: 'Query', icon: 'search', component: QueryPage },
   { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage },
   { name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
+  { name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
 ];
 

@@ -20,6 +20,9 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -115,6 +118,7 @@ class GrpcVerticleTest {
     return switch (method.getName()) {
       case "StartScan" -> "{\"strategy\": {\"type\": \"Full\"}}";
       case "RequestHeal" -> "{\"bucket\": \"b\", \"object\": \"o\"}";
+      case String name when name.contains("Bucket") -> "{\"name\": \"photos\"}";
       default -> method.getInputType().findFieldByName("id") == null ? "{}" : SCAN;
     };
   }
@@ -256,6 +260,34 @@ class GrpcVerticleTest {
         .containsExactly("a");
     assertThat(client.call("PutScanPolicy", "{\"priority_buckets\": [1]}", admin).status())
         .isEqualTo(GrpcStatus.INVALID_ARGUMENT);
+  }
+
+  @Test
+  void retentionChangeKeepsRulesUnlessTheyAreGivenOrCleared() {
+    var change = RetentionContract.CHANGE_RETENTION_POLICY;
+    client.call("PutRetentionPolicy", "{\"metrics\": \"1h\"}", admin).result();
+    assertThat(stubs.lastRequest(change))
+        .isEqualTo(new ChangeRetentionPolicy(null, null, null, null, null, null, 3_600_000L));
+
+    var put = "PutBucketRetentionPolicy";
+    var rules =
+        "{'name': 'logs', 'rules': [{'id': 'a', 'expire_after': '1s', %s}]}".replace("'", "\"");
+    client.call(put, rules.formatted("\"prefix\": \"\", \"enabled\": false"), admin).result();
+    var rule = new RetentionRule("a", false, "", 1_000L, null, 0, false, null);
+    assertThat(stubs.lastRequest(change))
+        .isEqualTo(ChangeRetentionPolicy.ofBucket("logs", List.of(rule)));
+    assertThat(audit.getLast().target()).endsWith(" logs");
+    assertThat(
+            client
+                .call(put, rules.formatted("\"enabled\": true"), admin)
+                .outcome()
+                .await()
+                .message())
+        .contains("prefix is missing");
+
+    client.call(put, "{\"name\": \"logs\", \"clear_rules\": true}", admin).result();
+    assertThat(stubs.lastRequest(change))
+        .isEqualTo(ChangeRetentionPolicy.ofBucket("logs", List.of()));
   }
 
   @Test

@@ -157,6 +157,13 @@ function Folder({ bucket, prefix, after }) {
     <//>`;
 }
 
+const REPAIR_COLUMNS = [
+  ['Repair', (repair) => html`${format.words(repair.cause)}<${Detail}>${repair.reason}<//>`],
+  ['Outcome', (repair) => html`<${Status} value=${repair.outcome ?? 'pending'} />`],
+  ['Queued', (repair) => html`<${Time} value=${repair.queued_at} />`],
+  ['Finished', (repair) => html`<${Time} value=${repair.completed_at} />`],
+];
+
 function Segment({ segment, numbered }) {
   const { k, m } = segment.layout;
   const role = (shard) => (k === 1 ? `Copy ${shard.index + 1}` : shard.index < k ? `Data ${shard.index + 1}` : `Parity ${shard.index - k + 1}`);
@@ -173,9 +180,11 @@ function Segment({ segment, numbered }) {
             <strong><${Icon} name="hdd" /> ${shard.origin ?? 'No origin'}</strong>
             <${Status} value=${shard.status} />
             <${Detail}>${shard.detail}<//>
+            <span class="detail">Last deep check: <${Time} value=${shard.last_verified} fallback="never" /></span>
           </li>`)}
       </ul>
-    </div>`;
+    </div>
+    <${Table} rows=${segment.repairs} columns=${REPAIR_COLUMNS} />`;
 }
 
 const COPY_COLUMNS = [

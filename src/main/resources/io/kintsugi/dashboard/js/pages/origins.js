@@ -56,6 +56,15 @@ const Health = ({ origin, outage }) => html`
   </div>
   <${Detail}>${origin.reason ?? origin.safe_mode_reason}<//>`;
 
+function Device({ path }) {
+  const device = useResource(`${path}/health`, ['storage']).data?.device;
+  if (!device) return format.MISSING;
+  return html`
+    <${Status} value=${device.smart}>SMART ${device.smart}<//>
+    <${Detail}>${device.io_errors == null ? 'I/O errors unknown' : format.plural(device.io_errors, 'I/O error')}<//>
+    ${device.problems.map((problem) => html`<${Detail}>${problem}<//>`)}`;
+}
+
 function Drain({ path, drain }) {
   const actions = { running: ['pause', 'cancel'], blocked: ['pause', 'cancel'], paused: ['resume', 'cancel'], drained: ['cancel'] };
   return html`
@@ -112,6 +121,8 @@ function OriginDialog({ id }) {
             ['Failure domain', origin.domain],
             ['Priority', origin.priority],
             ['Space', html`<${Space} origin=${origin} />`],
+            ...(origin.kind === 'local' ? [['Device', html`<${Device} path=${path} />`]] : []),
+            ['Free inodes', origin.free_inodes >= 0 ? format.count(origin.free_inodes) : null],
             ['Latency', `${format.millis(origin.latency_p50_ms)} median, ${format.millis(origin.latency_p99_ms)} p99`],
             ['Last check', html`<${Time} value=${origin.last_check} />`],
           ]} />
