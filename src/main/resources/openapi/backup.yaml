@@ -5,7 +5,7 @@ paths:
   /admin/backup:
     post:
       operationId: createBackup
-      summary: Back up users, credentials, the audit log, alerts and origin credentials
+      summary: Back up users, credentials, the audit log, alerts, origin credentials and history
       tags: [backup]
       x-permission: admin
       responses:
@@ -17,7 +17,11 @@ paths:
               created_at: {type: string, format: date-time}
               tables: {$ref: "#/components/schemas/BackupTables"}
               content: {type: string, description: "The backup file, encrypted with the cluster key"}
-            required: [created_at, tables, content]
+              skipped_schemas:
+                type: array
+                description: Has `analytics` if the metrics history is unavailable or does not fit
+                items: {type: string}
+            required: [created_at, tables, content, skipped_schemas]
             additionalProperties: false
 
   /admin/restore:
@@ -47,7 +51,7 @@ paths:
               dry_run: {type: boolean}
               skipped_schemas:
                 type: array
-                description: Schemas in the backup whose feature is not deployed
+                description: Schemas in the backup whose feature is not deployed or not available
                 items: {type: string}
             required: [created_at, tables, dry_run, skipped_schemas]
             additionalProperties: false

@@ -33,6 +33,8 @@ public final class AnalyticsControlVerticle extends VerticleBase {
         new PartitionRouter(env, directory, config().getLong("writeTimeoutMillis", 10_000L));
     bus.handle(AnalyticsContract.INGEST, router::ingest);
     bus.handle(AnalyticsContract.AGGREGATE, router::aggregate);
+    bus.handle(AnalyticsContract.EXPORT_HISTORY, router::exportHistory);
+    bus.handle(AnalyticsContract.RESTORE_HISTORY, router::restoreHistory);
     bus.handle(
         AnalyticsContract.LIST_WORKERS,
         _ ->

@@ -6,9 +6,11 @@ import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
+import io.kintsugi.contract.analytics.AnalyticsContract.ExportHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
@@ -70,6 +72,11 @@ final class PartitionRouter {
     var partitions = new HashMap<String, Integer>();
     var samples = new LinkedHashMap<Integer, List<Sample>>();
     for (var sample : batch.samples()) {
+      // Such a value has no histogram bucket, so the roll-up would fail on every replica for good.
+      if (!Double.isFinite(sample.value())) {
+        throw KintsugiException.of(
+            FailureCode.INVALID_REQUEST, "The value of " + sample.key() + " is not finite");
+      }
       var partition = partitions.computeIfAbsent(sample.key(), PartitionRouter::partitionOf);
       samples.computeIfAbsent(partition, _ -> new ArrayList<>()).add(sample);
     }
@@ -99,6 +106,19 @@ final class PartitionRouter {
                     .map(part -> callLeader(AnalyticsWorkerContract.APPEND_BATCH, part))
                     .toList()))
         .map(results -> results.<Ingested>resultAt(0));
+  }
+
+  Future<PartitionHistory> exportHistory(ExportHistory request) {
+    var leader =
+        directory
+            .leader(request.partition())
+            .orElseThrow(() -> explainNoLeader(request.partition()));
+    return env.bus()
+        .request(AnalyticsWorkerContract.EXPORT_PARTITION.at(leader.worker().member()), request);
+  }
+
+  Future<Ingested> restoreHistory(PartitionHistory history) {
+    return append(List.of(new AppendBatch(history.partition(), history.content(), false)));
   }
 
   /// Retries across elections, which is safe because partitions recognize the batch id.

@@ -74,6 +74,10 @@ final class WorkerRequestHandler {
     bus.handle(
         AnalyticsWorkerContract.QUERY_PARTITION.at(member),
         request -> query(List.of(request.partition()), request.query()));
+    bus.handle(
+        AnalyticsWorkerContract.EXPORT_PARTITION.at(member),
+        request ->
+            queryPool.run(() -> storage.replicas().database().exportHistory(request.partition())));
     bus.handle(AnalyticsWorkerContract.COMPUTE, this::compute);
   }
 
@@ -83,8 +87,10 @@ final class WorkerRequestHandler {
 
   private EmptyResponse check(AppendBatch request) throws IOException {
     storage.requireSpace();
-    var batch = (PartitionCommand.Batch) PartitionCommand.decode(request.entry().toByteArray());
-    storage.replicas().database().partition(request.partition()).requireRoomFor(batch);
+    if (PartitionCommand.decode(request.entry().toByteArray())
+        instanceof PartitionCommand.Batch batch) {
+      storage.replicas().database().partition(request.partition()).requireRoomFor(batch);
+    }
     return new EmptyResponse();
   }
 

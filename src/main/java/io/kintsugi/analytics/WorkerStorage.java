@@ -66,13 +66,14 @@ final class WorkerStorage {
     this.sender = sender;
     this.onLeaderChanged = onLeaderChanged;
     directory = Path.of(config.getString("directory")).toAbsolutePath();
+    reserveBytes = config.getLong("reserveBytes", 256_000_000L);
     settings =
         new ReplicaSet.Settings(
             directory.resolve("raft"),
             directory.resolve(config.getString("databaseFile", "samples.duckdb")),
             config.getLong("memoryBytes", 512L << 20),
-            config.getLong("snapshotEntries", 5_000L));
-    reserveBytes = config.getLong("reserveBytes", 256_000_000L);
+            config.getLong("snapshotEntries", 5_000L),
+            reserveBytes);
     founded = new MarkerFile(directory.resolve("founded"));
     removed = new MarkerFile(directory.resolve("removed"));
     var id = env.node().replaceFirst("^(node|worker)-", "");

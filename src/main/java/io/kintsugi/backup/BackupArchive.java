@@ -15,7 +15,9 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
@@ -38,6 +40,22 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
   ///
   /// @param json an array with an object for each row
   record TableDump(String name, long rows, String json) {}
+
+  Optional<SchemaDump> find(String feature) {
+    return schemas.stream().filter(schema -> schema.feature().equals(feature)).findFirst();
+  }
+
+  BackupArchive with(SchemaDump schema) {
+    return new BackupArchive(
+        clusterId, createdAt, Stream.concat(schemas.stream(), Stream.of(schema)).toList());
+  }
+
+  BackupArchive without(String feature) {
+    return new BackupArchive(
+        clusterId,
+        createdAt,
+        schemas.stream().filter(one -> !one.feature().equals(feature)).toList());
+  }
 
   String encode(KeyRing keys) throws IOException {
     var bytes = new ByteArrayOutputStream();

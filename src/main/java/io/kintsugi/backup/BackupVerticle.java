@@ -2,6 +2,7 @@ package io.kintsugi.backup;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.backup.BackupArchive.SchemaDump;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupFile;
 import io.kintsugi.contract.BackupContract.BackupSummary;
@@ -21,18 +22,19 @@ import io.vertx.core.VerticleBase;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Handles the [BackupContract] calls on a worker thread, one at a time.
 ///
 /// Like `pg_dump`, it accesses the tables of other features directly. That makes a backup
-/// consistent and a restore atomic across all of them.
+/// consistent and a restore atomic across all of them. The metrics history is not in the database
+/// and is handled separately, through [HistoryBackup].
 ///
 /// Configuration:
 /// - `postgresFile`: contains the database URI
@@ -46,33 +48,57 @@ public final class BackupVerticle extends VerticleBase {
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
     var bus = env.bus();
-    bus.handle(
-        BackupContract.CREATE_BACKUP,
-        _ -> {
-          var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
-          return runExclusive(() -> create(now));
-        });
-    bus.handle(BackupContract.RESTORE_BACKUP, request -> restore(env, request));
+    bus.handle(BackupContract.CREATE_BACKUP, _ -> runExclusive(() -> create(env)));
+    bus.handle(BackupContract.RESTORE_BACKUP, request -> runExclusive(() -> restore(env, request)));
     return bus.registered();
   }
 
-  private BackupFile create(Instant now) throws IOException {
-    var archive = repository().read(now);
-    var tables = new ArrayList<TableRows>();
-    for (var schema : archive.schemas()) {
-      schema
-          .tables()
-          .forEach(table ->
-              tables.add(new TableRows(schema.feature() + "." + table.name(), table.rows())));
-    }
-    return new BackupFile(new BackupSummary(now, tables, List.of()), archive.encode(keys()));
+  /// The history is optional: the backup goes without it if analytics is down or it does not fit.
+  private Future<BackupFile> create(RuntimeEnvironment env) {
+    var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
+    var history = new HistoryBackup(env).export();
+    return blocking(() -> repository().read(now))
+        .compose(archive ->
+            history
+                .compose(dump -> blocking(() -> encode(archive.with(dump), List.of())))
+                .recover(cause -> {
+                  LOG.warn("Backup omits the metrics history cause=\"{}\"", cause.getMessage());
+                  return blocking(() -> encode(archive, List.of(HistoryBackup.FEATURE)));
+                }));
+  }
+
+  private BackupFile encode(BackupArchive archive, List<String> skipped) throws IOException {
+    var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
+    return new BackupFile(
+        new BackupSummary(archive.createdAt(), tables, skipped), archive.encode(keys()));
+  }
+
+  private static List<TableRows> rowsOf(SchemaDump dump) {
+    return dump.tables().stream()
+        .map(table -> new TableRows(dump.feature() + "." + table.name(), table.rows()))
+        .toList();
   }
 
   private Future<BackupSummary> restore(RuntimeEnvironment env, RestoreBackup request) {
-    return runExclusive(() ->
-            repository().write(BackupArchive.decode(request.content(), keys()), request.dryRun()))
+    return blocking(() -> BackupArchive.decode(request.content(), keys()))
+        .compose(archive -> {
+          var history = archive.find(HistoryBackup.FEATURE);
+          if (history.isPresent() && history.get().version() > HistoryBackup.VERSION) {
+            throw BackupArchive.newerVersion("its metrics history has a newer format");
+          }
+          return restoreTables(env, archive.without(HistoryBackup.FEATURE), request.dryRun())
+              .compose(summary ->
+                  history
+                      .map(dump -> restoreHistory(env, dump, request.dryRun(), summary))
+                      .orElseGet(() -> Future.succeededFuture(summary)));
+        });
+  }
+
+  private Future<BackupSummary> restoreTables(
+      RuntimeEnvironment env, BackupArchive archive, boolean dryRun) {
+    return blocking(() -> repository().write(archive, dryRun))
         .onSuccess(summary -> {
-          if (!request.dryRun()) {
+          if (!dryRun) {
             LOG.warn("Backup restored createdAt={}", summary.createdAt());
             env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
             env.bus().publish(BackupContract.BACKUP_RESTORED, summary);
@@ -80,17 +106,36 @@ public final class BackupVerticle extends VerticleBase {
         });
   }
 
+  /// The tables are committed by now, so a failure is reported as a skipped schema.
+  private static Future<BackupSummary> restoreHistory(
+      RuntimeEnvironment env, SchemaDump dump, boolean dryRun, BackupSummary summary) {
+    Future<?> restored = dryRun ? Future.succeededFuture() : new HistoryBackup(env).restore(dump);
+    return restored.transform(result -> {
+      var tables = new ArrayList<>(summary.tables());
+      var skipped = new ArrayList<>(summary.skippedSchemas());
+      if (result.succeeded()) {
+        tables.addAll(rowsOf(dump));
+      } else {
+        LOG.warn("Metrics history not restored cause=\"{}\"", result.cause().getMessage());
+        skipped.add(dump.feature());
+      }
+      return Future.succeededFuture(new BackupSummary(summary.createdAt(), tables, skipped));
+    });
+  }
+
   /// Admits one call at a time, because each holds a whole backup in memory.
-  private <T> Future<T> runExclusive(Callable<T> task) {
+  private <T> Future<T> runExclusive(Supplier<Future<T>> task) {
     if (busy) {
       throw KintsugiException.of(
           FailureCode.CONFLICT, "Another backup or restore is running; retry later");
     }
+    var running = task.get();
     busy = true;
-    return vertx
-        .executeBlocking(task, false)
-        .andThen(_ -> busy = false)
-        .map(result -> requireNonNull(result));
+    return running.andThen(_ -> busy = false);
+  }
+
+  private <T> Future<T> blocking(Callable<T> task) {
+    return vertx.executeBlocking(task, false).map(result -> requireNonNull(result));
   }
 
   private BackupRepository repository() throws IOException {

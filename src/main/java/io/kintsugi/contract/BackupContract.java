@@ -46,7 +46,7 @@ public final class BackupContract {
 
   /// Describes a backup, or the result of restoring it.
   ///
-  /// @param skippedSchemas schemas in the file whose feature does not run on this database
+  /// @param skippedSchemas schemas that were left out because their feature is not available
   public record BackupSummary(
       Instant createdAt, List<TableRows> tables, List<String> skippedSchemas) {
     public BackupSummary {

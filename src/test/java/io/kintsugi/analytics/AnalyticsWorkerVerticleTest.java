@@ -125,13 +125,22 @@ class AnalyticsWorkerVerticleTest {
     var before = summary("key0", Long.MAX_VALUE);
     assertThat(before).isEqualTo(new Summary(10, 55, 1, 10, 5, 10, 10));
     assertThat(summary("key0", 1).count()).isZero();
+    var infinite = new Sample("key0", Double.POSITIVE_INFINITY, 0, Map.of());
+    assertThatThrownBy(() ->
+            client.request(AnalyticsContract.INGEST, new Ingest("infinite", List.of(infinite))))
+        .hasMessageContaining("not finite");
 
     node.undeploy(deployment).await();
-    deployment = deployWorker(node, "1", JsonObject.of("reserveBytes", Long.MAX_VALUE));
+    deployment =
+        deployWorker(
+            node, "1", JsonObject.of("reserveBytes", Long.MAX_VALUE, "snapshotEntries", 1));
     awaitCount(160);
     assertThatThrownBy(() -> ingest(11))
         .isInstanceOfSatisfying(
             KintsugiException.class, e -> assertThat(e.detail("reason")).isEqualTo("disk_full"));
+    assertThat(workers().getFirst().replicas())
+        .as("a full disk gets no new snapshot")
+        .allMatch(replica -> replica.snapshotIndex() < 10);
 
     // The snapshot and the log restore a lost database.
     node.undeploy(deployment).await();
@@ -157,6 +166,42 @@ class AnalyticsWorkerVerticleTest {
         .bus()
         .handle(RetentionContract.GET_RETENTION_POLICY, _ -> Future.succeededFuture(policy));
     awaitCount(0);
+  }
+
+  @Test
+  void followerWithFullDiskStopsReplicatingAndCatchesUp() {
+    deployWorker(cluster.addNode("worker-1"), "1", new JsonObject());
+    awaitWorkers(1, ReplicaStatus::leads);
+    deployWorker(cluster.addNode("worker-2"), "2", new JsonObject());
+    var node = cluster.addNode("worker-3");
+    var deployment = deployWorker(node, "3", new JsonObject());
+    awaitWorkers(3, replica -> replica.members().size() == 3 && replica.settled());
+    node.undeploy(deployment).await();
+    // This worker's log is now behind, so it cannot become a leader.
+    await().atMost(TIMEOUT).ignoreExceptions().untilAsserted(() -> ingest(1));
+
+    deployment = deployWorker(node, "3", JsonObject.of("reserveBytes", Long.MAX_VALUE));
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> workers().size() == 3 && workers().getLast().problem() != null);
+    var before = lastLogIndexes(workers().getLast());
+    ingest(2);
+    await()
+        .during(Duration.ofSeconds(3))
+        .atMost(TIMEOUT)
+        .until(() -> lastLogIndexes(workers().getLast()).equals(before));
+
+    node.undeploy(deployment).await();
+    deployWorker(node, "3", new JsonObject());
+    await()
+        .atMost(TIMEOUT)
+        .until(
+            () -> lastLogIndexes(workers().getLast()).equals(lastLogIndexes(workers().getFirst())));
+    awaitCount(32);
+  }
+
+  private static List<Long> lastLogIndexes(WorkerStatus worker) {
+    return worker.replicas().stream().map(ReplicaStatus::lastLogIndex).toList();
   }
 
   @Test

@@ -2,12 +2,23 @@ package io.kintsugi.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.analytics.AnalyticsControlVerticle;
+import io.kintsugi.analytics.AnalyticsWorkerVerticle;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupSummary;
 import io.kintsugi.contract.BackupContract.CreateBackup;
 import io.kintsugi.contract.BackupContract.RestoreBackup;
 import io.kintsugi.contract.BackupContract.TableRows;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
+import io.kintsugi.contract.analytics.AnalyticsContract.ListWorkers;
+import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
+import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.ClusterKey;
@@ -22,6 +33,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -29,6 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the backup verticle alone, through its contract and with a real database (F11).
 class BackupVerticleIT {
+  private static final long HOUR_MILLIS = 3_600_000;
   private static final String USERS =
       "SELECT string_agg(name, ' ' ORDER BY name) FROM access.app_user";
 
@@ -167,6 +183,96 @@ class BackupVerticleIT {
     var backup = backup();
     sql("DROP SCHEMA access CASCADE");
     assertThat(restore(backup).skippedSchemas()).containsExactly("access");
+  }
+
+  @Test
+  void backupWithoutAnalyticsSucceedsAndSaysSo() {
+    var file = client.request(BackupContract.CREATE_BACKUP, new CreateBackup());
+    assertThat(file.summary().skippedSchemas()).containsExactly("analytics");
+    assertThat(restore(file.content()).skippedSchemas()).isEmpty();
+  }
+
+  @Test
+  void restoreAddsOnlyMissingHoursOfOwnHistory() {
+    var deployments = startAnalytics("lost");
+    ingest(sample(0, 1), sample(1, 3), sample(HOUR_MILLIS, 10), new Sample("user", 1, 0, Map.of()));
+    var backup = backup();
+    restore(backup);
+    assertThat(history()).isEqualTo(new Summary(3, 14, 1, 10, 0, 0, 0));
+
+    deployments.forEach(id -> vertx.undeploy(id).await());
+    assertThat(restore(backup).skippedSchemas()).containsExactly("analytics");
+
+    startAnalytics("new");
+    ingest(sample(HOUR_MILLIS + 5, 20));
+    client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, true));
+    assertThat(history().count()).isEqualTo(1);
+    for (int round = 0; round < 2; round++) {
+      var summary = restore(backup);
+      assertThat(summary.skippedSchemas()).isEmpty();
+      assertThat(historyRows(summary)).isEqualTo(2);
+      assertThat(history()).isEqualTo(new Summary(3, 24, 1, 20, 0, 0, 0));
+    }
+  }
+
+  @Test
+  void backupKeepsNewestHoursThatFit() {
+    var deployments = startAnalytics("lost");
+    int hours = 70_000;
+    ingest(
+        IntStream.range(0, hours).mapToObj(i -> sample(i * HOUR_MILLIS, i)).toArray(Sample[]::new));
+    var backup = backup();
+    deployments.forEach(id -> vertx.undeploy(id).await());
+
+    startAnalytics("new");
+    long rows = historyRows(restore(backup));
+
+    assertThat(rows).isBetween(59_000L, 60_000L);
+    assertThat(history().count()).isEqualTo(rows);
+    assertThat(history().min()).isEqualTo((double) (hours - rows));
+  }
+
+  private List<String> startAnalytics(String directory) {
+    var options =
+        new DeploymentOptions()
+            .setConfig(JsonObject.of("directory", data.resolve(directory).toString()));
+    var deployments =
+        List.of(
+            vertx.deployVerticle(new AnalyticsControlVerticle()).await(),
+            vertx.deployVerticle(new AnalyticsWorkerVerticle(), options).await());
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() ->
+            client.request(AnalyticsContract.LIST_WORKERS, new ListWorkers()).live().stream()
+                    .flatMap(worker -> worker.replicas().stream())
+                    .filter(ReplicaStatus::leads)
+                    .count()
+                == AnalyticsContract.PARTITIONS);
+    return deployments;
+  }
+
+  private static Sample sample(long epochMillis, double value) {
+    return new Sample("kintsugi.load", value, epochMillis, Map.of("instance", "zoë"));
+  }
+
+  private void ingest(Sample... samples) {
+    client.request(AnalyticsContract.INGEST, new Ingest("batch", List.of(samples)));
+  }
+
+  private Summary history() {
+    var filter = SampleFilter.of("kintsugi.load", 0, Long.MAX_VALUE, Map.of("instance", "zoë"));
+    return client
+        .request(AnalyticsContract.AGGREGATE, new AggregateQuery(filter, List.of(), 0, 0, false))
+        .aggregates()
+        .total()
+        .summary();
+  }
+
+  private static long historyRows(BackupSummary summary) {
+    return summary.tables().stream()
+        .filter(table -> table.table().startsWith("analytics."))
+        .mapToLong(TableRows::rows)
+        .sum();
   }
 
   private void assertRefused(String backup, FailureCode code, String message) throws SQLException {

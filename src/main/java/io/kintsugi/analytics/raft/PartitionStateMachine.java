@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.StandardCopyOption;
 import java.sql.SQLException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.apache.ratis.proto.RaftProtos;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -33,11 +34,14 @@ import org.jspecify.annotations.Nullable;
 /// replica. The worker then reopens its storage and the entry is replayed.
 final class PartitionStateMachine extends BaseStateMachine {
   private final PartitionTables tables;
+  private final BooleanSupplier hasRoomForSnapshot;
   private final Runnable onLeaderChanged;
   private final SimpleStateMachineStorage snapshots = new SimpleStateMachineStorage();
   private volatile @Nullable Throwable failure;
 
-  PartitionStateMachine(PartitionTables tables, Runnable onLeaderChanged) {
+  PartitionStateMachine(
+      PartitionTables tables, BooleanSupplier hasRoomForSnapshot, Runnable onLeaderChanged) {
+    this.hasRoomForSnapshot = hasRoomForSnapshot;
     this.tables = tables;
     this.onLeaderChanged = onLeaderChanged;
   }
@@ -118,7 +122,7 @@ final class PartitionStateMachine extends BaseStateMachine {
   @Override
   public long takeSnapshot() throws IOException {
     var applied = getLastAppliedTermIndex();
-    if (applied == null || failure != null) {
+    if (applied == null || failure != null || !hasRoomForSnapshot.getAsBoolean()) {
       return RaftLog.INVALID_LOG_INDEX;
     }
     var file = snapshots.getSnapshotFile(applied.getTerm(), applied.getIndex());

@@ -2,9 +2,11 @@ package io.kintsugi.analytics.raft;
 
 import io.kintsugi.analytics.store.SampleDatabase;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.RaftCall;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.RaftMessage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Instant;
@@ -49,10 +51,27 @@ public final class ReplicaSet implements AutoCloseable {
   /// The storage of a worker.
   ///
   /// @param snapshotEntries the number of log entries between snapshots
+  /// @param reserveBytes the free space below which a leader refuses writes
   public record Settings(
-      Path raftDirectory, Path databaseFile, long memoryBytes, long snapshotEntries) {}
+      Path raftDirectory,
+      Path databaseFile,
+      long memoryBytes,
+      long snapshotEntries,
+      long reserveBytes) {
+    /// Returns whether half of the reserve remains after writing the bytes. The other half is for
+    /// replicating what a leader has accepted.
+    boolean hasRoomFor(long bytes) {
+      return raftDirectory.toFile().getUsableSpace() - bytes >= reserveBytes / 2;
+    }
+
+    /// A snapshot is a copy of one partition, so the database's size bounds it.
+    boolean hasRoomForSnapshot() {
+      return hasRoomFor(databaseFile.toFile().length());
+    }
+  }
 
   private final RaftPeerId self;
+  private final Settings settings;
   private final SampleDatabase database;
   private final RaftServer server;
   private final ClientId clientId = ClientId.randomId();
@@ -69,6 +88,8 @@ public final class ReplicaSet implements AutoCloseable {
     // Ratis would otherwise exit the process after some storage errors.
     ExitUtils.disableSystemExit();
     self = RaftPeerId.valueOf(member);
+    this.settings = settings;
+    Files.createDirectories(settings.raftDirectory());
     var parameters = new Parameters();
     parameters.put(BusRaftRpcType.SENDER_PARAMETER, sender, BusRaftRpcType.Sender.class);
     var opened = new SampleDatabase(settings.databaseFile(), settings.memoryBytes(), now);
@@ -82,7 +103,10 @@ public final class ReplicaSet implements AutoCloseable {
               .setParameters(parameters)
               .setOption(RaftStorage.StartupOption.RECOVER)
               .setStateMachineRegistry(group ->
-                  new PartitionStateMachine(opened.partition(partitionOf(group)), onLeaderChanged))
+                  new PartitionStateMachine(
+                      opened.partition(partitionOf(group)),
+                      settings::hasRoomForSnapshot,
+                      onLeaderChanged))
               .build();
       built.start();
     } catch (IOException | RuntimeException e) {
@@ -140,7 +164,14 @@ public final class ReplicaSet implements AutoCloseable {
     return database;
   }
 
+  /// Handles a request from a peer. A follower stops replicating before it fills its disk, which it
+  /// may share with the catalog, and catches up once there is space.
   public RaftMessage receive(RaftMessage request) throws IOException {
+    boolean stores =
+        request.call() == RaftCall.APPEND_ENTRIES || request.call() == RaftCall.INSTALL_SNAPSHOT;
+    if (stores && !settings.hasRoomFor(0)) {
+      throw new IOException("the disk is full");
+    }
     return BusRaftTransport.dispatch(server, request);
   }
 

@@ -21,15 +21,37 @@ import java.util.TreeMap;
 public sealed interface PartitionCommand {
   int BATCH = 1;
   int ROLL_UP = 2;
+  int RESTORE = 3;
 
   /// The samples of one series within a batch.
   ///
   /// @param fingerprint a 64-bit hash of the key and tags, which identifies the series
-  /// @param points pairs of a long timestamp and a double value
+  /// @param points in a [Batch], pairs of a long timestamp and a double value
   record SeriesPoints(long fingerprint, String key, Map<String, String> tags, ByteBuffer points) {}
 
   record Batch(String id, long receivedMillis, List<SeriesPoints> series)
       implements PartitionCommand {}
+
+  /// Adds hourly summaries, except for the hours in which their series has data. Backups store this
+  /// command. A point is the hour since 1970 and the count as ints, followed by the sum, minimum
+  /// and maximum as doubles.
+  record Restore(List<SeriesPoints> series) implements PartitionCommand {
+    static final int POINT_BYTES = 2 * Integer.BYTES + 3 * Double.BYTES;
+
+    byte[] encode() {
+      var bytes = new ByteArrayOutputStream();
+      try (var out = new DataOutputStream(bytes)) {
+        out.writeByte(RESTORE);
+        out.writeInt(series.size());
+        for (var one : series) {
+          writeSeries(out, one.key(), one.tags(), one.points().array());
+        }
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      return bytes.toByteArray();
+    }
+  }
 
   /// Replaces the data that arrived before each time with the next coarser resolution, or deletes
   /// it if there is none.
@@ -59,7 +81,9 @@ public sealed interface PartitionCommand {
       out.writeLong(receivedMillis);
       out.writeInt(bySeries.size());
       for (var points : bySeries.values()) {
-        writeSeries(out, points);
+        var packed = ByteBuffer.allocate(points.size() * (Long.BYTES + Double.BYTES));
+        points.forEach(point -> packed.putLong(point.epochMillis()).putDouble(point.value()));
+        writeSeries(out, points.getFirst().key(), points.getFirst().tags(), packed.array());
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -67,22 +91,21 @@ public sealed interface PartitionCommand {
     return bytes.toByteArray();
   }
 
-  private static void writeSeries(DataOutputStream out, List<Sample> points) throws IOException {
-    var first = points.getFirst();
+  private static void writeSeries(
+      DataOutputStream out, String key, Map<String, String> tags, byte[] points)
+      throws IOException {
     // Keys and tags contain no control characters, so the separator is unambiguous.
-    var identity = new StringBuilder(first.key());
-    out.writeUTF(first.key());
-    out.writeShort(first.tags().size());
-    for (var tag : new TreeMap<>(first.tags()).entrySet()) {
+    var identity = new StringBuilder(key);
+    out.writeUTF(key);
+    out.writeShort(tags.size());
+    for (var tag : new TreeMap<>(tags).entrySet()) {
       out.writeUTF(tag.getKey());
       out.writeUTF(tag.getValue());
       identity.append('\0').append(tag.getKey()).append('\0').append(tag.getValue());
     }
     out.writeLong(stableHash(identity.toString()));
-    var packed = ByteBuffer.allocate(points.size() * (Long.BYTES + Double.BYTES));
-    points.forEach(point -> packed.putLong(point.epochMillis()).putDouble(point.value()));
-    out.writeInt(packed.capacity());
-    out.write(packed.array());
+    out.writeInt(points.length);
+    out.write(points);
   }
 
   /// Returns the first 64 bits of the text's SHA-256 hash. Stored data depends on it.
@@ -96,6 +119,7 @@ public sealed interface PartitionCommand {
     return switch (kind) {
       case BATCH -> new Batch(in.readUTF(), in.readLong(), readSeries(in));
       case ROLL_UP -> new RollUp(in.readLong(), in.readLong(), in.readLong());
+      case RESTORE -> new Restore(readSeries(in));
       default -> throw new IOException("Unknown partition command " + kind);
     };
   }

@@ -3,7 +3,9 @@ package io.kintsugi.analytics.store;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.analytics.store.PartitionCommand.Batch;
+import io.kintsugi.analytics.store.PartitionCommand.Restore;
 import io.kintsugi.analytics.store.PartitionCommand.RollUp;
+import io.kintsugi.analytics.store.PartitionCommand.SeriesPoints;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -32,7 +34,7 @@ public final class PartitionTables {
   static final int MAX_SERIES_PER_KEY = 10_000;
   private static final int REMEMBERED_BATCHES = 20_000;
   private static final long MINUTE_MILLIS = 60_000;
-  private static final long HOUR_MILLIS = 3_600_000;
+  static final long HOUR_MILLIS = 3_600_000;
   private static final List<String> TABLES = List.of("series", "samples", "rollups", "entries");
 
   private static final String CREATE =
@@ -70,6 +72,21 @@ public final class PartitionTables {
           .replace("$minute", "" + MINUTE_MILLIS)
           .replace("$hour", "" + HOUR_MILLIS)
           .replace("$remembered", "" + REMEMBERED_BATCHES)
+          .replace("$bucket", PartitionScan.BUCKET);
+
+  /// Turns the rows that a restore has staged with step 0 into roll-ups, unless their hour has
+  /// data.
+  private static final String MERGE_RESTORED =
+      """
+      INSERT INTO $p.rollups
+        SELECT series_id, ts, $hour, $bucket, n, total, low, high, received
+          FROM (SELECT *, total / n AS value FROM $p.rollups WHERE step = 0) staged
+          ANTI JOIN (SELECT series_id, ts // $hour * $hour AS ts FROM $p.samples
+                     UNION SELECT series_id, ts // $hour * $hour FROM $p.rollups WHERE step > 0) stored
+          USING (series_id, ts) ORDER BY 1, 2;
+      DELETE FROM $p.rollups WHERE step = 0;
+      """
+          .replace("$hour", "" + HOUR_MILLIS)
           .replace("$bucket", PartitionScan.BUCKET);
 
   private final DuckDBConnection connection;
@@ -183,6 +200,12 @@ public final class PartitionTables {
           commit(index, batch.id());
         }
       }
+      case Restore(var series) -> {
+        connection.setAutoCommit(false);
+        stage(series);
+        execute(MERGE_RESTORED);
+        commit(index, null);
+      }
       case RollUp(long raw, long minutes, long hours) -> {
         connection.setAutoCommit(false);
         execute(String.format(Locale.ROOT, ROLL_UP, raw, minutes, hours));
@@ -192,9 +215,24 @@ public final class PartitionTables {
     }
   }
 
-  private void append(Batch batch) throws SQLException {
-    var added =
-        batch.series().stream().filter(one -> !seriesIds.containsKey(one.fingerprint())).toList();
+  private void stage(List<SeriesPoints> restored) throws SQLException {
+    addMissingSeries(restored);
+    try (var rows = connection.createAppender(schema, "rollups")) {
+      for (var series : restored) {
+        int id = requireNonNull(seriesIds.get(series.fingerprint()));
+        for (var points = series.points(); points.hasRemaining(); ) {
+          long startMillis = points.getInt() * HOUR_MILLIS;
+          rows.beginRow().append(id).append(startMillis).append(0).append(0);
+          rows.append((long) points.getInt()).append(points.getDouble());
+          rows.append(points.getDouble()).append(points.getDouble()).append(startMillis).endRow();
+        }
+      }
+      rows.flush();
+    }
+  }
+
+  private void addMissingSeries(List<SeriesPoints> all) throws SQLException {
+    var added = all.stream().filter(one -> !seriesIds.containsKey(one.fingerprint())).toList();
     if (!added.isEmpty()) {
       try (var rows = connection.createAppender(schema, "series")) {
         for (var series : added) {
@@ -206,6 +244,10 @@ public final class PartitionTables {
         rows.flush();
       }
     }
+  }
+
+  private void append(Batch batch) throws SQLException {
+    addMissingSeries(batch.series());
     try (var rows = connection.createAppender(schema, "samples")) {
       for (var series : batch.series()) {
         int id = requireNonNull(seriesIds.get(series.fingerprint()));

@@ -3,6 +3,7 @@ package io.kintsugi.analytics.store;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
+import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -85,6 +86,13 @@ public final class SampleDatabase implements AutoCloseable {
       }
     }
     return builder.build();
+  }
+
+  public PartitionHistory exportHistory(int partition) throws SQLException {
+    try (var connection = root.duplicate()) {
+      connection.setAutoCommit(false);
+      return HistoryExport.run(connection, partition);
+    }
   }
 
   @Override

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
     name = "backup",
     mixinStandardHelpOptions = true,
     description = {
-      "Backs up users, keys, alerts and origin credentials.",
+      "Backs up users, keys, alerts, origin credentials and metrics history.",
       "The file is encrypted with the cluster key, which you must keep separately."
     })
 public final class BackupCommand extends Subcommand implements Callable<Integer> {
@@ -50,6 +50,13 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
             data,
             () -> {
               TextTable.ofObjects(data.path("tables")).print(out(), "");
+              for (var schema : data.path("skipped_schemas")) {
+                out()
+                    .println(
+                        "SKIPPED "
+                            + schema.asText()
+                            + ": unavailable or too large; see the node's log");
+              }
               out().println("Saved " + file + ". Restoring it requires the cluster key.");
             });
   }

@@ -36,7 +36,11 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
             () -> {
               TextTable.ofObjects(data.path("tables")).print(out(), "");
               for (var schema : data.path("skipped_schemas")) {
-                out().println("SKIPPED " + schema.asText() + ": the feature is not deployed");
+                out()
+                    .println(
+                        "SKIPPED "
+                            + schema.asText()
+                            + ": the feature is not deployed or not available");
               }
               var createdAt = data.path("created_at").asText();
               out()

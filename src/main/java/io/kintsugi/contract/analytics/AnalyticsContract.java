@@ -1,6 +1,7 @@
 package io.kintsugi.contract.analytics;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -34,6 +35,24 @@ public final class AnalyticsContract {
   /// if no other worker is running.
   public static final RpcMethod<RemoveWorker, EmptyResponse> REMOVE_WORKER =
       new RpcMethod<>("analytics.call.remove-worker.v1", RemoveWorker.class, EmptyResponse.class);
+
+  /// Exports the newest hours of Kintsugi's own history in a partition, at most 2 MB.
+  public static final RpcMethod<ExportHistory, PartitionHistory> EXPORT_HISTORY =
+      new RpcMethod<>(
+          "analytics.call.export-history.v1", ExportHistory.class, PartitionHistory.class, 12_000);
+
+  /// Adds the exported hours in which a series has no data, so it is idempotent.
+  public static final RpcMethod<PartitionHistory, Ingested> RESTORE_HISTORY =
+      new RpcMethod<>(
+          "analytics.call.restore-history.v1", PartitionHistory.class, Ingested.class, 12_000);
+
+  public record ExportHistory(int partition) {}
+
+  /// Hourly summaries of Kintsugi's own history.
+  ///
+  /// @param rows the number of summaries, one per series and hour
+  /// @param content an encoding that only analytics interprets
+  public record PartitionHistory(int partition, long rows, InlineBytes content) {}
 
   public record Sample(String key, double value, long epochMillis, Map<String, String> tags) {
     public Sample {

@@ -2,7 +2,9 @@ package io.kintsugi.contract.analytics;
 
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
+import io.kintsugi.contract.analytics.AnalyticsContract.ExportHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -28,6 +30,13 @@ public final class AnalyticsWorkerContract {
   public static final RpcMethod<QueryPartition, AggregateResult> QUERY_PARTITION =
       new RpcMethod<>(
           "analytics.call.query-partition.v1", QueryPartition.class, AggregateResult.class, 20_000);
+
+  public static final RpcMethod<ExportHistory, PartitionHistory> EXPORT_PARTITION =
+      new RpcMethod<>(
+          "analytics.call.export-partition.v1",
+          ExportHistory.class,
+          PartitionHistory.class,
+          10_000);
 
   /// Queries the partitions that this node's worker leads. It has no target.
   public static final RpcMethod<AggregateQuery, AggregateResult> COMPUTE =

@@ -42,11 +42,7 @@ public final class BackupResource {
         .request(
             BackupContract.RESTORE_BACKUP,
             new RestoreBackup(request.bytes().toString(ISO_8859_1), dryRun))
-        .map(summary ->
-            RestResponse.data(
-                toJson(summary)
-                    .put("dry_run", dryRun)
-                    .put("skipped_schemas", new JsonArray(summary.skippedSchemas()))));
+        .map(summary -> RestResponse.data(toJson(summary).put("dry_run", dryRun)));
   }
 
   private static JsonObject toJson(BackupSummary summary) {
@@ -56,6 +52,7 @@ public final class BackupResource {
     }
     return new JsonObject()
         .put("created_at", ResponseEnvelope.time(summary.createdAt()))
-        .put("tables", tables);
+        .put("tables", tables)
+        .put("skipped_schemas", new JsonArray(summary.skippedSchemas()));
   }
 }
