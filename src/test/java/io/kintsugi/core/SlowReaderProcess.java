@@ -2,13 +2,12 @@ package io.kintsugi.core;
 
 import io.kintsugi.core.stream.BusStreamSink;
 import io.kintsugi.core.stream.BusStreamSource;
+import io.kintsugi.core.stream.StreamMultiplexer.Timeouts;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.InProcessCluster;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.VertxOptions;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.eventbus.EventBusOptions;
-import io.vertx.test.fakecluster.FakeClusterManager;
 import java.util.concurrent.TimeUnit;
 
 /// A child process that streams more data than fits in its heap to a slow reader.
@@ -41,10 +40,12 @@ public final class SlowReaderProcess {
   public static void main(String[] arguments) throws Exception {
     long sizeBytes = Long.parseLong(arguments[0]);
     boolean clustered = arguments[1].equals("two");
-    var leftNode = clustered ? node() : Vertx.vertx();
-    var rightNode = clustered ? node() : leftNode;
-    var left = StreamTestVerticle.deploy(leftNode);
-    var right = StreamTestVerticle.deploy(rightNode);
+    var cluster = new InProcessCluster();
+    var leftNode = clustered ? cluster.addNode("left") : Vertx.vertx();
+    var rightNode = clustered ? cluster.addNode("right") : leftNode;
+    var left = StreamTestVerticle.deploy(leftNode, "left", Timeouts.DEFAULT);
+    var right =
+        StreamTestVerticle.deploy(rightNode, clustered ? "right" : "left", Timeouts.DEFAULT);
     var source = right.call(() -> (BusStreamSource) right.multiplexer().listen(WINDOW_BYTES));
     var sink = left.call(() -> (BusStreamSink) left.multiplexer().connect(source.ticket()));
     var reader = new SlowReaderProcess(sizeBytes, source, sink);
@@ -54,16 +55,6 @@ public final class SlowReaderProcess {
     System.out.println(reader.receivedBytes + " " + source.peakBufferedBytes());
     leftNode.close().await(10, TimeUnit.SECONDS);
     rightNode.close().await(10, TimeUnit.SECONDS);
-  }
-
-  private static Vertx node() {
-    return StreamTestVerticle.awaitResult(
-        Vertx.builder()
-            .with(
-                new VertxOptions()
-                    .setEventBusOptions(new EventBusOptions().setHost("127.0.0.1").setPort(0)))
-            .withClusterManager(new FakeClusterManager())
-            .buildClustered());
   }
 
   private void write() {

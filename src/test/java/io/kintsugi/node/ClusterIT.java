@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.cli.CliResult;
 import io.kintsugi.config.ClusterCertificates;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -15,6 +16,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,6 +56,49 @@ class ClusterIT {
                     == limit);
       }
     }
+  }
+
+  @Test
+  void scanStrategiesAndRetentionWorkFromEveryNode() throws Exception {
+    for (var name : NAMES) {
+      var node = cluster.node(name);
+      var bucket = "expiring-" + name;
+      try (var store = new NodeS3Client(node.s3Url())) {
+        store.createBucket(bucket);
+        store.put(bucket, "tmp/small", NodeS3Client.randomBytes(1, 1_000));
+        store.put(bucket, "kept", NodeS3Client.randomBytes(2, 1_000_000));
+        for (var strategy :
+            List.of(
+                "\"type\":\"Targeted\",\"targets\":[{\"bucket\":\"" + bucket + "\"}]",
+                "\"type\":\"Incremental\",\"since\":\"2020-01-01T00:00:00Z\"",
+                "\"type\":\"Smart\",\"sample_rate\":1")) {
+          var body = "{\"strategy\":{\"mode\":\"Deep\"," + strategy + "}}";
+          var id = node.rest().post("/admin/scan/start", body).required("scan_id").asText();
+          var scan = node.rest().awaitScan(id);
+          assertThat(scan.path("status").asText()).as("%s", scan).isEqualTo("Completed");
+          assertThat(scan.at("/progress/physical_bytes").asLong()).as("%s", scan).isPositive();
+        }
+        runCli(node, "explain " + bucket + "/kept");
+        runCli(node, "retention add tmp --prefix tmp/ --set expire_after=1s --bucket " + bucket);
+        await("expiry")
+            .atMost(TIMEOUT)
+            .pollInterval(Duration.ofSeconds(1))
+            .until(() -> {
+              var sweep = node.rest().get("/admin/policy/retention/sweep");
+              if (!sweep.path("state").asText().equals("running")) {
+                runCli(node, "retention run");
+              }
+              return store.find(bucket, "tmp/small") == null;
+            });
+        assertThat(store.find(bucket, "kept")).isNotNull();
+        runCli(node, "tasks");
+      }
+    }
+  }
+
+  private static void runCli(RunningNode node, String command) {
+    var result = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
+    assertThat(result.code()).as("%s: %s", command, result).isZero();
   }
 
   @Test
