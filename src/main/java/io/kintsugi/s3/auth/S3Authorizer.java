@@ -1,77 +1,113 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.Pure;
+import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.web.auth.AccessPolicy;
+import io.kintsugi.web.authorization.S3Action;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/// Maps each S3 operation to the access that it needs, and checks that with [AccessPolicy]. The
-/// switch has no default, so a new operation does not compile until it is listed.
+/// Maps each S3 operation to the actions that it needs. The switch has no default, so a new
+/// operation does not compile until it is listed.
 @Pure
 public final class S3Authorizer {
-  private record RequiredAccess(GrantLevel level, String bucket) {}
+  /// An action on a bucket, or on an object if `key` is set.
+  public record RequiredAccess(
+      S3Action action, String bucket, @Nullable String key, @Nullable String versionId) {}
 
   private S3Authorizer() {}
 
   /// Throws FORBIDDEN unless the principal may perform the operation.
   public static void authorize(Principal principal, S3Operation operation) {
     for (var access : requiredAccess(operation)) {
-      AccessPolicy.require(principal, access.level(), access.bucket());
+      AccessPolicy.require(principal, access.action().level(), access.bucket());
     }
   }
 
-  private static List<RequiredAccess> requiredAccess(S3Operation operation) {
+  /// Returns the access to the operation's target, followed by that to the source of a copy.
+  public static List<RequiredAccess> requiredAccess(S3Operation operation) {
     return switch (operation) {
       // The handler lists only the buckets that the principal can read.
       case S3Operation.ListBuckets _ -> List.of();
-      case S3Operation.HeadBucket op -> read(op.bucket());
-      case S3Operation.GetBucketLocation op -> read(op.bucket());
-      case S3Operation.GetBucketVersioning op -> read(op.bucket());
-      case S3Operation.GetBucketSetting op -> read(op.bucket());
-      case S3Operation.ListObjectsV1 op -> read(op.bucket());
-      case S3Operation.ListObjectsV2 op -> read(op.bucket());
-      case S3Operation.ListObjectVersions op -> read(op.bucket());
-      case S3Operation.ListUploads op -> read(op.bucket());
-      case S3Operation.ListParts op -> read(op.bucket());
-      case S3Operation.GetObject op -> read(op.bucket());
-      case S3Operation.GetObjectAttributes op -> read(op.bucket());
-      case S3Operation.GetObjectSetting op -> read(op.bucket());
-      case S3Operation.PutObject op -> write(op.bucket());
-      case S3Operation.DeleteObject op -> write(op.bucket());
-      case S3Operation.DeleteObjects op -> write(op.bucket());
-      case S3Operation.DeleteObjectTagging op -> write(op.bucket());
-      case S3Operation.CreateUpload op -> write(op.bucket());
-      case S3Operation.UploadPart op -> write(op.bucket());
-      case S3Operation.CompleteUpload op -> write(op.bucket());
-      case S3Operation.AbortUpload op -> write(op.bucket());
-      case S3Operation.CopyObject op -> copy(op.source().bucket(), op.bucket());
-      case S3Operation.UploadPartCopy op -> copy(op.source().bucket(), op.bucket());
-      // The handler requires ownership unless the bucket exists.
-      case S3Operation.CreateBucket op -> write(op.bucket());
-      case S3Operation.GetBucketLifecycle op -> read(op.bucket());
-      case S3Operation.PutBucketLifecycle op -> own(op.bucket());
-      case S3Operation.DeleteBucketLifecycle op -> own(op.bucket());
-      case S3Operation.DeleteBucket op -> own(op.bucket());
-      case S3Operation.PutBucketVersioning op -> own(op.bucket());
+      case S3Operation.HeadBucket op -> bucket(S3Action.LIST_BUCKET, op.bucket());
+      case S3Operation.GetBucketLocation op -> bucket(S3Action.GET_BUCKET_LOCATION, op.bucket());
+      case S3Operation.GetBucketVersioning op ->
+          bucket(S3Action.GET_BUCKET_VERSIONING, op.bucket());
+      case S3Operation.PutBucketVersioning op ->
+          bucket(S3Action.PUT_BUCKET_VERSIONING, op.bucket());
+      case S3Operation.GetBucketSetting op -> bucket(readAction(op.setting(), false), op.bucket());
+      case S3Operation.ListObjectsV1 op -> bucket(S3Action.LIST_BUCKET, op.bucket());
+      case S3Operation.ListObjectsV2 op -> bucket(S3Action.LIST_BUCKET, op.bucket());
+      case S3Operation.ListObjectVersions op -> bucket(S3Action.LIST_BUCKET_VERSIONS, op.bucket());
+      case S3Operation.ListUploads op -> bucket(S3Action.LIST_BUCKET_UPLOADS, op.bucket());
+      case S3Operation.ListParts op ->
+          object(S3Action.LIST_MULTIPART_UPLOAD_PARTS, op.bucket(), op.key(), null);
+      case S3Operation.GetObject op ->
+          object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
+      case S3Operation.GetObjectAttributes op ->
+          object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
+      case S3Operation.GetObjectSetting op ->
+          object(readAction(op.setting(), true), op.bucket(), op.key(), op.versionId());
+      case S3Operation.PutObject op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
+      case S3Operation.DeleteObject op ->
+          object(S3Action.DELETE_OBJECT, op.bucket(), op.key(), op.versionId());
+      // Each key is authorized after the body has been read.
+      case S3Operation.DeleteObjects op -> bucket(S3Action.DELETE_OBJECT, op.bucket());
+      case S3Operation.DeleteObjectTagging op ->
+          object(S3Action.DELETE_OBJECT_TAGGING, op.bucket(), op.key(), op.versionId());
+      case S3Operation.CreateUpload op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
+      case S3Operation.UploadPart op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
+      case S3Operation.CompleteUpload op ->
+          object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
+      case S3Operation.AbortUpload op ->
+          object(S3Action.ABORT_MULTIPART_UPLOAD, op.bucket(), op.key(), null);
+      case S3Operation.CopyObject op -> copy(op.source(), op.bucket(), op.key());
+      case S3Operation.UploadPartCopy op -> copy(op.source(), op.bucket(), op.key());
+      // The handler requires the owner level unless the bucket exists.
+      case S3Operation.CreateBucket op -> bucket(S3Action.CREATE_BUCKET, op.bucket());
+      case S3Operation.DeleteBucket op -> bucket(S3Action.DELETE_BUCKET, op.bucket());
+      case S3Operation.GetBucketLifecycle op -> bucket(S3Action.GET_LIFECYCLE, op.bucket());
+      case S3Operation.PutBucketLifecycle op -> bucket(S3Action.PUT_LIFECYCLE, op.bucket());
+      case S3Operation.DeleteBucketLifecycle op -> bucket(S3Action.PUT_LIFECYCLE, op.bucket());
     };
   }
 
-  private static List<RequiredAccess> read(String bucket) {
-    return List.of(new RequiredAccess(GrantLevel.READ, bucket));
+  private static S3Action readAction(S3Operation.Setting setting, boolean ofObject) {
+    return switch (setting) {
+      case ACCELERATE -> S3Action.GET_ACCELERATE;
+      case ACL -> ofObject ? S3Action.GET_OBJECT_ACL : S3Action.GET_BUCKET_ACL;
+      case CORS -> S3Action.GET_BUCKET_CORS;
+      case ENCRYPTION -> S3Action.GET_ENCRYPTION;
+      case LEGAL_HOLD -> S3Action.GET_OBJECT_LEGAL_HOLD;
+      case LOGGING -> S3Action.GET_BUCKET_LOGGING;
+      case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;
+      case OBJECT_LOCK -> S3Action.GET_OBJECT_LOCK;
+      case OWNERSHIP -> S3Action.GET_OWNERSHIP_CONTROLS;
+      case POLICY -> S3Action.GET_BUCKET_POLICY;
+      case POLICY_STATUS -> S3Action.GET_BUCKET_POLICY_STATUS;
+      case PUBLIC_ACCESS_BLOCK -> S3Action.GET_PUBLIC_ACCESS_BLOCK;
+      case REPLICATION -> S3Action.GET_REPLICATION;
+      case REQUEST_PAYMENT -> S3Action.GET_REQUEST_PAYMENT;
+      case RETENTION -> S3Action.GET_OBJECT_RETENTION;
+      case TAGGING -> ofObject ? S3Action.GET_OBJECT_TAGGING : S3Action.GET_BUCKET_TAGGING;
+      case WEBSITE -> S3Action.GET_BUCKET_WEBSITE;
+    };
   }
 
-  private static List<RequiredAccess> write(String bucket) {
-    return List.of(new RequiredAccess(GrantLevel.WRITE, bucket));
+  private static List<RequiredAccess> bucket(S3Action action, String bucket) {
+    return List.of(new RequiredAccess(action, bucket, null, null));
   }
 
-  private static List<RequiredAccess> own(String bucket) {
-    return List.of(new RequiredAccess(GrantLevel.OWNER, bucket));
+  private static List<RequiredAccess> object(
+      S3Action action, String bucket, String key, @Nullable String versionId) {
+    return List.of(new RequiredAccess(action.forVersion(versionId), bucket, key, versionId));
   }
 
-  private static List<RequiredAccess> copy(String source, String target) {
+  private static List<RequiredAccess> copy(CopySource source, String bucket, String key) {
     return List.of(
-        new RequiredAccess(GrantLevel.WRITE, target), new RequiredAccess(GrantLevel.READ, source));
+        new RequiredAccess(S3Action.PUT_OBJECT, bucket, key, null),
+        object(S3Action.GET_OBJECT, source.bucket(), source.key(), source.versionId()).getFirst());
   }
 }
