@@ -48,6 +48,7 @@ public record NodeConfig(
     String s3AccessKey,
     @Nullable Secret s3Secret,
     @Nullable Path s3SecretFile,
+    S3ProtocolConfig s3Protocol,
     @Nullable String postgresUri,
     List<OriginDefinition> origins,
     PoolConfig pool,

@@ -168,6 +168,7 @@ public sealed class NodeOptions permits ServeOptions {
         s3AccessKey.orElse(NodeConfig.DEV_ACCESS_KEY),
         s3Secret.map(Secret::new).orElse(null),
         s3SecretFile.orElse(null),
+        S3ProtocolConfig.resolve(env, file.s3()),
         resolvePostgresUri(env, file),
         resolveOrigins(env, file, dataDir),
         OriginConfigParser.parsePool(file),

@@ -75,7 +75,9 @@ record TomlConfig(
 
   record S3(
       @JsonProperty("access_key") @Nullable String accessKey,
-      @JsonProperty("secret_file") @Nullable String secretFile) {}
+      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable String domain,
+      @JsonProperty("signature_v2") @Nullable Boolean signatureV2) {}
 
   record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
 

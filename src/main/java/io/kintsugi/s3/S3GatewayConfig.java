@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// @param idleMillis how long the gateway waits for an inactive client
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
 /// @param domain the base domain for virtual-hosted-style requests, or null for path style only
+/// @param signatureV2 whether Signature Version 2 is accepted
 record S3GatewayConfig(
     List<String> hosts,
     int port,
@@ -23,7 +24,8 @@ record S3GatewayConfig(
     String region,
     long idleMillis,
     long keepAliveMillis,
-    @Nullable String domain) {
+    @Nullable String domain,
+    boolean signatureV2) {
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
@@ -51,7 +53,8 @@ record S3GatewayConfig(
         json.getString("region", "us-east-1"),
         json.getLong("idleMillis", 60_000L),
         json.getLong("quietMillis", 10_000L),
-        json.getString("domain"));
+        json.getString("domain"),
+        json.getBoolean("signatureV2", true));
   }
 
   /// Returns whether the secret is the publicly known development default.

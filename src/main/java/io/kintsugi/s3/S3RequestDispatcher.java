@@ -3,10 +3,9 @@ package io.kintsugi.s3;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.s3.auth.AuthenticatedRequest;
+import io.kintsugi.s3.auth.S3Authenticator;
 import io.kintsugi.s3.auth.S3Authorizer;
 import io.kintsugi.s3.auth.S3KeyResolver;
-import io.kintsugi.s3.auth.SigV4Signature;
 import io.kintsugi.s3.federation.TreeCopyHandlers;
 import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
@@ -31,6 +30,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.VirtualHosts;
 import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.vertx.core.Future;
@@ -39,9 +39,7 @@ import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.Locale;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// Authenticates S3 requests, parses and authorizes their operation and routes them to a handler.
 /// It also closes idle connections.
@@ -50,7 +48,7 @@ final class S3RequestDispatcher {
 
   private final RuntimeEnvironment env;
   private final S3GatewayConfig config;
-  private final S3KeyResolver keys;
+  private final S3Authenticator authenticator;
   private final HttpRequestMetrics metrics;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
@@ -69,7 +67,7 @@ final class S3RequestDispatcher {
   S3RequestDispatcher(RuntimeEnvironment env, S3GatewayConfig config, S3KeyResolver keys) {
     this.env = env;
     this.config = config;
-    this.keys = keys;
+    authenticator = new S3Authenticator(keys, env.clock(), config.region(), config.signatureV2());
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
@@ -127,13 +125,11 @@ final class S3RequestDispatcher {
       }
       var head =
           S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
-      var signature = SigV4Signature.parse(head);
-      keys.resolve(signature.accessKey())
-          .compose(credentials -> {
-            var authenticated =
-                AuthenticatedRequest.authenticate(
-                    head, signature, credentials, config.region(), env.clock().instant());
-            var operation = S3OperationParser.parse(authenticated.head(), hostBucket(head));
+      var hostBucket = VirtualHosts.hostBucket(head, config.domain());
+      authenticator
+          .authenticate(head, String.valueOf(request.path()), hostBucket)
+          .compose(authenticated -> {
+            var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
             exchange.setOperation(operation);
             S3Authorizer.authorize(authenticated.principal(), operation);
             return route(new S3RequestContext(exchange, authenticated), operation);
@@ -142,19 +138,6 @@ final class S3RequestDispatcher {
     } catch (RuntimeException e) {
       exchange.fail(e);
     }
-  }
-
-  /// Returns the bucket of a virtual-hosted-style request (`<bucket>.<domain>`), or null.
-  private @Nullable String hostBucket(S3RequestHead head) {
-    var domain = config.domain();
-    var host = head.header("host");
-    if (domain == null || host == null) {
-      return null;
-    }
-    int colon = host.indexOf(':');
-    var name = (colon < 0 ? host : host.substring(0, colon)).toLowerCase(Locale.ROOT);
-    var suffix = "." + domain;
-    return name.endsWith(suffix) ? name.substring(0, name.length() - suffix.length()) : null;
   }
 
   private Future<Void> route(S3RequestContext context, S3Operation operation) {

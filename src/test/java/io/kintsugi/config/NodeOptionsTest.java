@@ -38,6 +38,20 @@ class NodeOptionsTest {
     return env;
   }
 
+  @Test
+  void resolvesS3DomainAndSignatureV2() throws IOException {
+    assertThat(resolve(env("")).s3Protocol()).isEqualTo(new S3ProtocolConfig(null, true));
+    var toml = "[s3]\ndomain = \"S3.Example.com\"\nsignature_v2 = false\n";
+    assertThat(resolve(env(toml)).s3Protocol())
+        .isEqualTo(new S3ProtocolConfig("s3.example.com", false));
+    assertThat(resolve(env(toml, "KINTSUGI_S3_SIGNATURE_V2", "on")).s3Protocol().signatureV2())
+        .isTrue();
+    assertRejected(env("", "KINTSUGI_S3_SIGNATURE_V2", "no"), List.of(), "on or off");
+    for (var domain : List.of("*.example.com", "example.com:9001", "http://s3", "10.0.0.1")) {
+      assertRejected(env("", "KINTSUGI_S3_DOMAIN", domain), List.of(), "must be a host name");
+    }
+  }
+
   private static void assertRejected(
       Map<String, String> env, List<String> flags, String... messageParts) {
     assertThatThrownBy(() -> resolve(env, flags.toArray(String[]::new)))

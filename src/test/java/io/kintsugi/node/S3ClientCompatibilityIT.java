@@ -277,8 +277,8 @@ class S3ClientCompatibilityIT {
 
     assertThat(curl(url.replaceAll("\\?.*", "?AWSAccessKeyId=kintsugi&Expires=1&Signature=x")))
         .as("signature version 2, the default of older clients")
-        .contains("InvalidRequest", "AWS4-HMAC-SHA256")
-        .endsWith(" 400");
+        .contains("AccessDenied", "expired")
+        .endsWith(" 403");
     var shortLivedUrl = presign("a b", 1);
     await()
         .atMost(Duration.ofSeconds(20))

@@ -32,11 +32,8 @@ public record AuthenticatedRequest(
     var payload = PayloadSigningMode.of(head, signature.presigned());
     var key = credentials.signingKey(signature.date(), signature.region());
     signature.checkSignature(head, payload.headerValue(), key);
-    if (credentials.principal().hasExpiredAt(now)) {
-      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "The access key has expired.");
-    }
     return new AuthenticatedRequest(
-        credentials.principal(),
+        credentials.principalAt(now),
         signature.presigned() ? SigV4Signature.withQueryHeaders(head) : head,
         payload,
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed

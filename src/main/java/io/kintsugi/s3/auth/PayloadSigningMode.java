@@ -42,6 +42,17 @@ public sealed interface PayloadSigningMode {
     return text == null ? defaultMode(presigned) : parse(text);
   }
 
+  /// Returns the mode of a request that has no Version 4 signature to chain chunk signatures to.
+  static PayloadSigningMode withoutSigV4(S3RequestHead head) {
+    var text = head.header("x-amz-content-sha256");
+    var mode = text == null ? new Unsigned() : parse(text);
+    if (mode instanceof Streaming(var signed, _) && signed) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST, "Signed chunks require Signature Version 4.");
+    }
+    return mode;
+  }
+
   private static PayloadSigningMode defaultMode(boolean presigned) {
     if (presigned) {
       return new Unsigned();

@@ -1,9 +1,18 @@
 package io.kintsugi.s3.auth;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import java.security.GeneralSecurityException;
+import java.time.Instant;
+import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 
 /// An access key with its rights, its secret and a cache of derived signing keys. The secret is
 /// never exposed.
@@ -34,8 +43,23 @@ public final class S3Credentials {
     return principal.credentialId();
   }
 
-  Principal principal() {
+  /// Returns the owner of the key. Throws AccessDenied if the key has expired.
+  Principal principalAt(Instant now) {
+    if (principal.hasExpiredAt(now)) {
+      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "The access key has expired.");
+    }
     return principal;
+  }
+
+  /// Returns the Signature Version 2 of the text.
+  String signV2(String text) {
+    try {
+      var mac = Mac.getInstance("HmacSHA1");
+      mac.init(new SecretKeySpec(secret.getBytes(UTF_8), "HmacSHA1"));
+      return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("HmacSHA1 is not available in this JDK", e);
+    }
   }
 
   byte[] signingKey(String date, String region) {

@@ -59,25 +59,38 @@ public record SigV4Signature(
 
   public static SigV4Signature parse(S3RequestHead head) {
     var authorization = head.header("authorization");
-    if (head.hasParam("X-Amz-Signature") || head.hasParam("X-Amz-Algorithm")) {
+    if (isPresigned(head)) {
       if (authorization != null) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT, "Only one auth mechanism is allowed.");
+        throw multipleMechanisms();
       }
       return fromQuery(head);
     }
     if (authorization == null) {
-      // Some clients still default to Signature Version 2 for presigned URLs.
-      throw head.hasParam("AWSAccessKeyId")
-          ? unsupported()
-          : S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
+      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
     }
     return fromHeader(head, authorization);
   }
 
+  static boolean isPresigned(S3RequestHead head) {
+    return head.hasParam("X-Amz-Signature")
+        || head.hasParam("X-Amz-Algorithm")
+        || head.hasParam("X-Amz-Credential");
+  }
+
+  static S3GatewayException multipleMechanisms() {
+    return S3GatewayException.of(
+        S3ErrorCode.INVALID_ARGUMENT, "Only one auth mechanism is allowed.");
+  }
+
   private static SigV4Signature fromHeader(S3RequestHead head, String authorization) {
     if (!authorization.startsWith(SigV4.ALGORITHM + " ")) {
-      throw unsupported();
+      throw authorization.startsWith("AWS")
+          ? unsupported()
+          : S3GatewayException.of(
+              S3ErrorCode.INVALID_ARGUMENT,
+              "Unsupported Authorization Type.",
+              "ArgumentName",
+              "Authorization");
     }
     String credential = null;
     String signedHeaders = null;
@@ -96,10 +109,10 @@ public record SigV4Signature(
     if (credential == null || signedHeaders == null || signature == null) {
       throw malformed(false, "Credential, SignedHeaders and Signature are required");
     }
-    return fromFields(head, credential, signedHeaders, signature, timestampOf(head), 0);
+    return fromFields(head, credential, signedHeaders, signature, timestampOf(head), false, 0);
   }
 
-  private static S3GatewayException unsupported() {
+  static S3GatewayException unsupported() {
     return S3GatewayException.of(
         S3ErrorCode.INVALID_REQUEST,
         "The authorization mechanism that you have provided is not supported. Please use "
@@ -127,16 +140,17 @@ public record SigV4Signature(
           "X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders and"
               + " X-Amz-Expires are required");
     }
-    return fromFields(head, credential, signedHeaders, signature, timestamp, parseExpires(expires));
+    return fromFields(
+        head, credential, signedHeaders, signature, timestamp, true, parseExpires(expires));
   }
 
   private static long parseExpires(String text) {
     try {
       long seconds = Long.parseLong(text);
-      if (seconds >= 1 && seconds <= MAX_EXPIRES_SECONDS) {
+      if (seconds >= 0 && seconds <= MAX_EXPIRES_SECONDS) {
         return seconds;
       }
-      throw malformed(true, "X-Amz-Expires must be from 1 to " + MAX_EXPIRES_SECONDS + " seconds");
+      throw malformed(true, "X-Amz-Expires must be from 0 to " + MAX_EXPIRES_SECONDS + " seconds");
     } catch (NumberFormatException e) {
       throw malformed(true, "X-Amz-Expires must be a number");
     }
@@ -148,8 +162,8 @@ public record SigV4Signature(
       String signedHeaders,
       String signature,
       String timestamp,
+      boolean presigned,
       long expiresSeconds) {
-    boolean presigned = expiresSeconds > 0;
     var parts = credential.split("/", -1);
     int n = parts.length;
     if (n < 5 || !parts[n - 1].equals("aws4_request")) {
@@ -179,7 +193,7 @@ public record SigV4Signature(
   }
 
   private void checkFields(S3RequestHead head) {
-    if (!timestamp.startsWith(date)) {
+    if (!timestamp.startsWith(date + "T")) {
       throw malformed(presigned, "the credential date does not match the request date");
     }
     if (!signedHeaders.contains("host")) {
@@ -231,14 +245,23 @@ public record SigV4Signature(
       if (now.isBefore(signedAt.minus(MAX_CLOCK_SKEW))) {
         throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "Request is not yet valid.");
       }
-      var end = signedAt.plusSeconds(expiresSeconds);
-      if (now.isAfter(end)) {
-        throw new S3GatewayException(
-            S3ErrorCode.ACCESS_DENIED,
-            "Request has expired.",
-            Map.of("Expires", end.toString(), "ServerTime", now.toString()));
-      }
-    } else if (Duration.between(signedAt, now).abs().compareTo(MAX_CLOCK_SKEW) > 0) {
+      checkExpiry(signedAt.plusSeconds(expiresSeconds), now);
+    } else {
+      checkClockSkew(signedAt, timestamp, now);
+    }
+  }
+
+  static void checkExpiry(Instant expires, Instant now) {
+    if (now.isAfter(expires)) {
+      throw new S3GatewayException(
+          S3ErrorCode.ACCESS_DENIED,
+          "Request has expired.",
+          Map.of("Expires", expires.toString(), "ServerTime", now.toString()));
+    }
+  }
+
+  static void checkClockSkew(Instant signedAt, String timestamp, Instant now) {
+    if (Duration.between(signedAt, now).abs().compareTo(MAX_CLOCK_SKEW) > 0) {
       throw new S3GatewayException(
           S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
           S3ErrorCode.REQUEST_TIME_TOO_SKEWED.defaultMessage(),
@@ -282,9 +305,7 @@ public record SigV4Signature(
     }
     var date = HttpHeaderFormat.parseDate(head.header("date"));
     if (date == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED,
-          "AWS authentication requires a valid Date or x-amz-date header.");
+      throw invalidDate();
     }
     return SigV4.TIMESTAMP_FORMAT.format(date.atOffset(ZoneOffset.UTC));
   }
@@ -295,10 +316,14 @@ public record SigV4Signature(
     } catch (DateTimeException e) {
       throw presigned
           ? malformed(true, "X-Amz-Date must look like 20260102T030405Z")
-          : S3GatewayException.of(
-              S3ErrorCode.ACCESS_DENIED,
-              "AWS authentication requires a valid Date or x-amz-date header.");
+          : invalidDate();
     }
+  }
+
+  static S3GatewayException invalidDate() {
+    return S3GatewayException.of(
+        S3ErrorCode.ACCESS_DENIED,
+        "AWS authentication requires a valid Date or x-amz-date header.");
   }
 
   /// Returns a copy that includes the headers from a presigned URL's query.

@@ -1,6 +1,5 @@
 package io.kintsugi.s3.handler;
 
-import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.PayloadSigningMode;
@@ -88,15 +87,8 @@ public final class MultipartHandlers {
 
   public static XmlWriter completeResult(
       S3RequestContext context, S3Operation.CompleteUpload complete, String etag) {
-    var host = context.head().header("host");
-    var location =
-        context.exchange().request().scheme()
-            + "://"
-            + (host == null ? "" : host)
-            + "/"
-            + SigV4.uriEncode(complete.bucket() + "/" + complete.key(), true);
     return XmlWriter.document("CompleteMultipartUploadResult")
-        .put("Location", location)
+        .put("Location", context.url())
         .put("Bucket", complete.bucket())
         .put("Key", complete.key())
         .put("ETag", ObjectHeaders.quote(etag));

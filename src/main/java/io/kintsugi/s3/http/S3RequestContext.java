@@ -1,5 +1,6 @@
 package io.kintsugi.s3.http;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.PayloadSigningMode;
 import io.kintsugi.s3.protocol.RunningChecksum;
@@ -15,6 +16,12 @@ public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authent
 
   public S3RequestHead head() {
     return authenticated.head();
+  }
+
+  /// Returns the URL of the request without its query, in the client's addressing style.
+  public String url() {
+    var host = head().headers().getOrDefault("host", "");
+    return exchange.request().scheme() + "://" + host + SigV4.uriEncode(head().path(), true);
   }
 
   /// Returns the declared payload length. Throws if it is missing or exceeds 5 GiB.

@@ -32,12 +32,17 @@ public final class HttpHeaderFormat {
   static void validateHeaderParam(S3RequestHead.Param param) {
     var name = param.name().toLowerCase(Locale.ROOT);
     if (name.startsWith("x-amz-") || name.startsWith("response-")) {
-      if (!NAME.matcher(name).matches()) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
-      }
-      encodeValue(param.value());
+      validateHeader(name, param.value());
     }
+  }
+
+  /// Rejects a name and value from a query or a form that would not be a valid header.
+  public static void validateHeader(String name, String value) {
+    if (!NAME.matcher(name).matches()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
+    }
+    encodeValue(value);
   }
 
   /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.

@@ -13,12 +13,16 @@ public final class S3NameValidator {
 
   private S3NameValidator() {}
 
+  static boolean isValidBucket(String name) {
+    return BUCKET.matcher(name).matches()
+        && !name.contains("..")
+        && !name.contains(".-")
+        && !name.contains("-.")
+        && !IP_ADDRESS.matcher(name).matches();
+  }
+
   static String validateBucket(String name) {
-    if (!BUCKET.matcher(name).matches()
-        || name.contains("..")
-        || name.contains(".-")
-        || name.contains("-.")
-        || IP_ADDRESS.matcher(name).matches()) {
+    if (!isValidBucket(name)) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_BUCKET_NAME,
           S3ErrorCode.INVALID_BUCKET_NAME.defaultMessage(),

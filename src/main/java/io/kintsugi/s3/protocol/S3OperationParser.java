@@ -233,6 +233,11 @@ public final class S3OperationParser {
     };
   }
 
+  /// Returns whether a query parameter selects an operation.
+  public static boolean isSubResource(String param) {
+    return SUB_RESOURCES.contains(param);
+  }
+
   /// `uploadId` takes precedence over `partNumber`.
   private static @Nullable String findSubResource(S3RequestHead head) {
     if (head.hasParam("uploadId")) {

@@ -198,6 +198,44 @@ class SigV4SignatureTest {
         .hasMessageContaining("expecting 'eu-west-1'");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "authorization, AWS4-HMAC-SHA256, Bearer, INVALID_ARGUMENT",
+    "authorization, Signature=, Other=, AUTHORIZATION_HEADER_MALFORMED",
+    "authorization, /s3/, /sts/, AUTHORIZATION_HEADER_MALFORMED",
+    "authorization, aws4_request, aws5_request, AUTHORIZATION_HEADER_MALFORMED",
+    "authorization, /20130524/, /20130523/, AUTHORIZATION_HEADER_MALFORMED",
+    "authorization, /20130524/, /2013/, AUTHORIZATION_HEADER_MALFORMED",
+    "authorization, =host;, =, AUTHORIZATION_HEADER_MALFORMED",
+    "x-amz-date, 20130524T000000Z, Bad Date, ACCESS_DENIED",
+    "x-amz-content-sha256, e3b0, zzzz, INVALID_ARGUMENT"
+  })
+  void rejectsMalformedHeader(String name, String from, String to, S3ErrorCode code) {
+    var headers = new LinkedHashMap<>(getObject().headers());
+    headers.computeIfPresent(name, (_, value) -> value.replace(from, to));
+    assertRejected(S3RequestHead.parse("GET", "/test.txt", headers.entrySet()), SIGNED_AT, code);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "X-Amz-Expires, 0, ACCESS_DENIED",
+    "X-Amz-Expires, -7, AUTHORIZATION_QUERY_PARAMETERS",
+    "X-Amz-Expires, 604801, AUTHORIZATION_QUERY_PARAMETERS",
+    "X-Amz-Expires, soon, AUTHORIZATION_QUERY_PARAMETERS",
+    "X-Amz-Date, 2013-05-24, AUTHORIZATION_QUERY_PARAMETERS",
+    "X-Amz-Algorithm, AWS4-HMAC-SHA1, AUTHORIZATION_QUERY_PARAMETERS",
+    "X-Amz-Credential, key, AUTHORIZATION_QUERY_PARAMETERS"
+  })
+  void rejectsMalformedQuery(String name, String value, S3ErrorCode code) {
+    var query = new StringBuilder("/test.txt?");
+    for (var param : presigned().params()) {
+      query.append(param.name()).append('=');
+      query.append(param.name().equals(name) ? value : param.value()).append('&');
+    }
+    var head = S3RequestHead.parse("GET", query.toString(), presigned().headers().entrySet());
+    assertRejected(head, SIGNED_AT.plusSeconds(1), code);
+  }
+
   @Test
   void neverExposesSecret() {
     var secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";

@@ -1,0 +1,60 @@
+package io.kintsugi.s3.auth;
+
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.vertx.core.Future;
+import java.time.InstantSource;
+import org.jspecify.annotations.Nullable;
+
+/// Determines the caller of a request from its Signature Version 4 or 2.
+public final class S3Authenticator {
+  private final S3KeyResolver keys;
+  private final InstantSource clock;
+  private final String region;
+  private final boolean acceptsSignatureV2;
+
+  public S3Authenticator(
+      S3KeyResolver keys, InstantSource clock, String region, boolean acceptsSignatureV2) {
+    this.keys = keys;
+    this.clock = clock;
+    this.region = region;
+    this.acceptsSignatureV2 = acceptsSignatureV2;
+  }
+
+  /// Verifies the signature without reading the body. Throws or fails with [S3GatewayException].
+  ///
+  /// @param rawPath the path as the client encoded it
+  /// @param hostBucket the bucket of a virtual-hosted-style request, or null for path style
+  public Future<AuthenticatedRequest> authenticate(
+      S3RequestHead head, String rawPath, @Nullable String hostBucket) {
+    if (!isSigned(head)) {
+      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
+    }
+    if (SigV2Signature.isUsedBy(head)) {
+      requireSignatureV2();
+      var signature = SigV2Signature.parse(head, rawPath, hostBucket);
+      return keys.resolve(signature.accessKey())
+          .map(credentials -> signature.authenticate(credentials, clock.instant()));
+    }
+    var signature = SigV4Signature.parse(head);
+    return keys.resolve(signature.accessKey())
+        .map(credentials ->
+            AuthenticatedRequest.authenticate(
+                head, signature, credentials, region, clock.instant()));
+  }
+
+  /// An incomplete signature also counts, so that it is reported instead of being ignored.
+  private static boolean isSigned(S3RequestHead head) {
+    var authorization = head.header("authorization");
+    return (authorization != null && !authorization.isEmpty())
+        || SigV4Signature.isPresigned(head)
+        || SigV2Signature.isUsedBy(head);
+  }
+
+  private void requireSignatureV2() {
+    if (!acceptsSignatureV2) {
+      throw SigV4Signature.unsupported();
+    }
+  }
+}
