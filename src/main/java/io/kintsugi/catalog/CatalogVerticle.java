@@ -3,6 +3,7 @@ package io.kintsugi.catalog;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.catalog.CatalogDispatcher.Mode;
+import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.DurabilityReportQuery;
 import io.kintsugi.catalog.changelog.CatalogFence;
@@ -39,6 +40,7 @@ import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.catalog.object.ObjectDeleter;
 import io.kintsugi.catalog.object.ObjectListQuery;
 import io.kintsugi.catalog.object.ObjectRepository;
+import io.kintsugi.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.catalog.object.VersionListQuery;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainObstacleQuery;
@@ -57,6 +59,8 @@ import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.catalog.scan.ScanRepository;
 import io.kintsugi.catalog.scan.SegmentRangeRepository;
 import io.kintsugi.catalog.scan.UnitHistoryRepository;
+import io.kintsugi.common.BucketDocumentEpoch;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
@@ -268,6 +272,7 @@ public final class CatalogVerticle extends VerticleBase {
             request -> commits.commit(request).recover(changeLog::failAfterJournal));
     registerLookups(dispatcher.withMode(Mode.CHECK_FENCE), new ObjectRepository(lookupDb));
     registerUploads(dispatcher, db);
+    registerAttributes(dispatcher, db, lookupDb);
     registerRetention(dispatcher, db, countDb);
     registerHeals(dispatcher, db, countDb);
     registerOutages(dispatcher, db, countDb);
@@ -345,11 +350,13 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogRegistryContract.COUNT_USAGE, drainCounts::countUsage);
   }
 
-  private static void registerTrees(CatalogDispatcher dispatcher, Database db) {
+  private void registerTrees(CatalogDispatcher dispatcher, Database db) {
     var trees = new TreeRepository(db);
     var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
     journalSync.handle(CatalogTreeContract.SAVE_TREE, trees::save);
-    journalSync.handle(CatalogTreeContract.DROP_TREE, trees::drop);
+    journalSync.handle(
+        CatalogTreeContract.DROP_TREE,
+        request -> invalidateDocuments(dispatcher, request.name(), trees.drop(request)));
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     fenceChecked.handle(CatalogTreeContract.LOAD_TREES, trees::load);
     var files = new FileMetadataRepository(db);
@@ -379,8 +386,7 @@ public final class CatalogVerticle extends VerticleBase {
     journalSync.handle(CatalogWriteIntentContract.RETAIN_WRITE_INTENT, intents::retain);
   }
 
-  private static void registerBuckets(
-      CatalogDispatcher dispatcher, Database db, JsonObject config) {
+  private void registerBuckets(CatalogDispatcher dispatcher, Database db, JsonObject config) {
     var buckets =
         new BucketRepository(
             db,
@@ -402,7 +408,39 @@ public final class CatalogVerticle extends VerticleBase {
                     dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
                   }
                 }));
-    journalSync.handle(CatalogContract.DELETE_BUCKET, buckets::delete);
+    journalSync.handle(
+        CatalogContract.DELETE_BUCKET,
+        request -> invalidateDocuments(dispatcher, request.name(), buckets.delete(request)));
+  }
+
+  private void registerAttributes(CatalogDispatcher dispatcher, Database db, Database lookupDb) {
+    dispatcher
+        .withMode(Mode.CHECK_FENCE)
+        .handle(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+            new BucketDocumentRepository(lookupDb)::get);
+    var documents = new BucketDocumentRepository(db);
+    var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
+    journalSync.handle(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        request -> invalidateDocuments(dispatcher, request.bucket(), documents.set(request)));
+    journalSync.handle(
+        CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+        new VersionAttributeUpdater(db)::update);
+  }
+
+  /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.
+  private <A> Future<A> invalidateDocuments(
+      CatalogDispatcher dispatcher, String bucket, Future<A> change) {
+    return change.andThen(_ -> {
+      BucketDocumentEpoch.of(vertx).advance();
+      dispatcher
+          .env()
+          .bus()
+          .publish(
+              CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+              new CatalogAttributeContract.BucketDocumentsChanged(bucket));
+    });
   }
 
   private static void registerSessions(

@@ -3,12 +3,15 @@ package io.kintsugi.contract;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -83,6 +86,7 @@ public final class ObjectContract {
   /// An object to store.
   ///
   /// @param sizeBytes the exact length of the body
+  /// @param attributes the initial attributes of the version
   public record PutObject(
       String bucket,
       String key,
@@ -91,10 +95,24 @@ public final class ObjectContract {
       Map<String, String> headers,
       Map<String, String> metadata,
       WritePrecondition condition,
-      StreamOffer body) {
+      StreamOffer body,
+      Map<String, String> attributes) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
+      attributes = Map.copyOf(attributes);
+    }
+
+    public PutObject(
+        String bucket,
+        String key,
+        long sizeBytes,
+        @Nullable String contentType,
+        Map<String, String> headers,
+        Map<String, String> metadata,
+        WritePrecondition condition,
+        StreamOffer body) {
+      this(bucket, key, sizeBytes, contentType, headers, metadata, condition, body, Map.of());
     }
   }
 
@@ -162,6 +180,8 @@ public final class ObjectContract {
   ///
   /// @param info the new content type, headers and metadata, or null to keep those of the source
   /// @param requestId the id for [#COPY_ABANDONED], or null if the copy cannot be abandoned
+  /// @param attributes the initial attributes of the copy
+  /// @param inheritedAttributes name prefixes of the attributes that are also taken from the source
   public record CopyObject(
       String sourceBucket,
       String sourceKey,
@@ -171,7 +191,46 @@ public final class ObjectContract {
       String key,
       @Nullable ObjectInfo info,
       WritePrecondition condition,
-      @Nullable String requestId) {}
+      @Nullable String requestId,
+      Map<String, String> attributes,
+      List<String> inheritedAttributes) {
+    public CopyObject {
+      attributes = Map.copyOf(attributes);
+      inheritedAttributes = List.copyOf(inheritedAttributes);
+    }
+
+    public CopyObject(
+        String sourceBucket,
+        String sourceKey,
+        @Nullable String sourceVersionId,
+        @Nullable WritePrecondition sourceCondition,
+        String bucket,
+        String key,
+        @Nullable ObjectInfo info,
+        WritePrecondition condition,
+        @Nullable String requestId) {
+      this(
+          sourceBucket,
+          sourceKey,
+          sourceVersionId,
+          sourceCondition,
+          bucket,
+          key,
+          info,
+          condition,
+          requestId,
+          Map.of(),
+          List.of());
+    }
+
+    /// Returns the metadata of the copy. Its size, ETag and creation time are set by the write.
+    public ObjectInfo targetInfo(ObjectInfo source) {
+      var merged =
+          new HashMap<>(VersionAttributes.select(source.attributes(), inheritedAttributes));
+      merged.putAll(attributes);
+      return (info == null ? source : info).withAttributes(merged);
+    }
+  }
 
   /// Copies a range of an object to a part. Fails with `INVALID_RANGE` if the range extends beyond
   /// the source.

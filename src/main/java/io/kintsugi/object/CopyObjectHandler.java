@@ -104,7 +104,7 @@ final class CopyObjectHandler {
 
   private Future<ObjectStored> copyObject(
       CopyObject request, ObjectEntry entry, WritePrecondition condition) {
-    var info = request.info() == null ? entry.info() : request.info();
+    var info = request.targetInfo(entry.info());
     return jobFactory
         .forObject(request.bucket(), request.key(), entry.info().sizeBytes(), info)
         .compose(job -> copyObject(job, entry, condition, request.requestId()));

@@ -56,7 +56,8 @@ final class PutObjectHandler {
             request.contentType(),
             request.headers(),
             request.metadata(),
-            Instant.EPOCH);
+            Instant.EPOCH,
+            request.attributes());
     activeBodies.add(request.body());
     return jobFactory
         .forObject(request.bucket(), request.key(), request.sizeBytes(), info)

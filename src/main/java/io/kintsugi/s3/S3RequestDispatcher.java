@@ -6,6 +6,8 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.S3Authenticator;
 import io.kintsugi.s3.auth.S3Authorizer;
 import io.kintsugi.s3.auth.S3KeyResolver;
+import io.kintsugi.s3.bucket.BucketDocumentCache;
+import io.kintsugi.s3.bucket.BucketDocuments;
 import io.kintsugi.s3.federation.TreeCopyHandlers;
 import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
@@ -49,6 +51,7 @@ final class S3RequestDispatcher {
   private final RuntimeEnvironment env;
   private final S3GatewayConfig config;
   private final S3Authenticator authenticator;
+  private final BucketDocumentCache documents;
   private final HttpRequestMetrics metrics;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
@@ -64,10 +67,15 @@ final class S3RequestDispatcher {
   private final TreeHandlers treeHandlers;
   private final Map<HttpConnection, ConnectionIdleTracker> connections = new HashMap<>();
 
-  S3RequestDispatcher(RuntimeEnvironment env, S3GatewayConfig config, S3KeyResolver keys) {
+  S3RequestDispatcher(
+      RuntimeEnvironment env,
+      S3GatewayConfig config,
+      S3KeyResolver keys,
+      BucketDocumentCache documents) {
     this.env = env;
     this.config = config;
     authenticator = new S3Authenticator(keys, env.clock(), config.region(), config.signatureV2());
+    this.documents = documents;
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
@@ -131,13 +139,22 @@ final class S3RequestDispatcher {
           .compose(authenticated -> {
             var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
             exchange.setOperation(operation);
-            S3Authorizer.authorize(authenticated.principal(), operation);
-            return route(new S3RequestContext(exchange, authenticated), operation);
+            return loadDocuments(operation)
+                .compose(bucketDocuments -> {
+                  S3Authorizer.authorize(authenticated.principal(), operation);
+                  return route(
+                      new S3RequestContext(exchange, authenticated, bucketDocuments), operation);
+                });
           })
           .onFailure(exchange::fail);
     } catch (RuntimeException e) {
       exchange.fail(e);
     }
+  }
+
+  private Future<BucketDocuments> loadDocuments(S3Operation operation) {
+    var bucket = operation.bucket();
+    return bucket == null ? Future.succeededFuture(BucketDocuments.NONE) : documents.get(bucket);
   }
 
   private Future<Void> route(S3RequestContext context, S3Operation operation) {

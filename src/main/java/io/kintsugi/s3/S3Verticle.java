@@ -1,8 +1,10 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
+import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.web.HttpListeners;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -40,7 +42,12 @@ public final class S3Verticle extends VerticleBase {
     var env = VertxEnvironment.of(vertx, config());
     var configuredKey =
         config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
-    var dispatcher = new S3RequestDispatcher(env, config, new S3KeyResolver(env, configuredKey));
+    var dispatcher =
+        new S3RequestDispatcher(
+            env,
+            config,
+            new S3KeyResolver(env, configuredKey),
+            new BucketDocumentCache(env, BucketDocumentEpoch.of(vertx)));
     return new HttpListeners(
             vertx,
             options(),

@@ -1,5 +1,8 @@
 package io.kintsugi.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.GET_BUCKET_DOCUMENTS;
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.SET_BUCKET_DOCUMENT;
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
@@ -31,6 +34,10 @@ import static io.kintsugi.contract.catalog.CatalogScanContract.SAVE_SCAN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -76,6 +83,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
@@ -99,6 +107,44 @@ abstract class CatalogConformance {
     bucket = "bucket-" + ++counter;
     call(CREATE_BUCKET, new CreateBucket(bucket, null, null, null));
     session = call(OPEN_SESSION, new OpenSession(bucket, "process-1")).sessionId();
+  }
+
+  @Test
+  void documentsAreSetByKindAndRemovedWithTheirBucket() {
+    var name = bucket + "-documents";
+    var get = new GetBucketDocuments(name);
+    var setCors = new SetBucketDocument(name, BucketDocumentKind.CORS, "rules");
+    assertFails(GET_BUCKET_DOCUMENTS, get, "NOT_FOUND bucket");
+    assertFails(SET_BUCKET_DOCUMENT, setCors, "NOT_FOUND bucket");
+    call(
+        CREATE_BUCKET,
+        new CreateBucket(name, null, null, null, Map.of(BucketDocumentKind.ACL, "private")));
+    call(SET_BUCKET_DOCUMENT, setCors);
+    assertThat(call(GET_BUCKET_DOCUMENTS, get).documents())
+        .isEqualTo(Map.of(BucketDocumentKind.ACL, "private", BucketDocumentKind.CORS, "rules"));
+    call(SET_BUCKET_DOCUMENT, new SetBucketDocument(name, BucketDocumentKind.ACL, null));
+    assertThat(call(GET_BUCKET_DOCUMENTS, get).documents())
+        .containsOnlyKeys(BucketDocumentKind.CORS);
+    call(DELETE_BUCKET, new DeleteBucket(name));
+    call(CREATE_BUCKET, new CreateBucket(name, null, null, null));
+    assertThat(call(GET_BUCKET_DOCUMENTS, get).documents()).isEmpty();
+  }
+
+  @Test
+  void attributeUpdateKeepsOtherAttributesAndEndsWithTheVersion() {
+    var initial =
+        new UpdateVersionAttributes(
+            bucket, "k", null, List.of(), Map.of("owner", "ann", "tag:a", "1"));
+    assertFails(UPDATE_VERSION_ATTRIBUTES, initial, "NOT_FOUND key");
+    put("k");
+    call(UPDATE_VERSION_ATTRIBUTES, initial);
+    call(
+        UPDATE_VERSION_ATTRIBUTES,
+        new UpdateVersionAttributes(bucket, "k", null, List.of("tag:"), Map.of("tag:b", "2")));
+    assertThat(call(FIND_OBJECT, new FindObject(bucket, "k", null)).info().attributes())
+        .isEqualTo(Map.of("owner", "ann", "tag:b", "2"));
+    put("k");
+    assertThat(call(HEAD_OBJECT, new HeadObject(bucket, "k", null)).info().attributes()).isEmpty();
   }
 
   @Test

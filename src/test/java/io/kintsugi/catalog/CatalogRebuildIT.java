@@ -34,8 +34,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.JournalSynced;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -118,6 +124,7 @@ class CatalogRebuildIT {
       new TreeMap<>(
           Map.ofEntries(
               Map.entry("bucket", "SELECT (to_jsonb(r) - 'bucket_id')::text FROM bucket r"),
+              Map.entry("bucket_document", "SELECT to_jsonb(r)::text FROM bucket_document r"),
               Map.entry("origin", "SELECT to_jsonb(r)::text FROM origin r"),
               Map.entry("policy", "SELECT to_jsonb(r)::text FROM policy r"),
               Map.entry("version", selectWithBucketName("version")),
@@ -232,7 +239,7 @@ class CatalogRebuildIT {
 
     void run(int steps) {
       for (int i = 0; i < steps; i++) {
-        runOperation(random.nextInt(21));
+        runOperation(random.nextInt(24));
       }
     }
 
@@ -249,7 +256,7 @@ class CatalogRebuildIT {
                         .distinct()
                         .map(k -> new DeleteKey(k, null, WritePrecondition.NONE))
                         .toList()));
-        case 8 -> catalog.createBucket("more-" + ++bucketCounter);
+        case 8 -> createBucketWithDocument("more-" + ++bucketCounter);
         case 9 -> changeBucket();
         case 15, 16 -> deleteVersion();
         case 10 -> deleteBucketWithUpload();
@@ -260,6 +267,8 @@ class CatalogRebuildIT {
         case 18 -> backfillShard();
         case 19 -> restripe();
         case 20 -> markLost();
+        case 21 -> setDocument();
+        case 22, 23 -> updateAttributes();
         default -> savePolicy();
       }
     }
@@ -277,6 +286,43 @@ class CatalogRebuildIT {
               again.segments());
       assertThat(catalog.expectFailure(COMMIT_OBJECT, rejected).code())
           .isEqualTo(FailureCode.PRECONDITION_FAILED);
+    }
+
+    private void setDocument() {
+      var kind =
+          random.nextBoolean() ? BucketDocumentKind.POLICY : BucketDocumentKind.PUBLIC_ACCESS_BLOCK;
+      var content = random.nextInt(3) == 0 ? null : "ü " + random.nextInt();
+      catalog.call(
+          CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+          new SetBucketDocument("photos", kind, content));
+    }
+
+    private void updateAttributes() {
+      var plain = commitRequest(WritePrecondition.NONE);
+      var info = plain.info().withAttributes(Map.of("owner", "ann", "tag:a", "1"));
+      catalog.call(
+          COMMIT_OBJECT,
+          new CommitObject(
+              session(),
+              "photos",
+              plain.key(),
+              plain.versionId(),
+              info,
+              plain.segments(),
+              plain.condition()));
+      catalog.call(
+          CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+          new UpdateVersionAttributes(
+              "photos", plain.key(), null, List.of("tag:"), Map.of("tag:ü", "2")));
+    }
+
+    private String createBucketWithDocument(String name) {
+      return catalog
+          .call(
+              CatalogContract.CREATE_BUCKET,
+              new CreateBucket(
+                  name, null, null, null, Map.of(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, name)))
+          .name();
     }
 
     private void changeBucket() {
@@ -315,10 +361,15 @@ class CatalogRebuildIT {
     }
 
     private void deleteBucketWithUpload() {
-      var bucket = catalog.createBucket("gone").name();
+      var bucket = createBucketWithDocument("gone");
       var id =
           catalog
-              .call(CREATE_UPLOAD, new CreateUpload(bucket, "k", CatalogFixture.info(0, "")))
+              .call(
+                  CREATE_UPLOAD,
+                  new CreateUpload(
+                      bucket,
+                      "k",
+                      CatalogFixture.info(0, "").withAttributes(Map.of("owner", "bob"))))
               .uploadId();
       catalog.call(COMMIT_PART, part(bucket, id, "k", 1, 10));
       catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
@@ -335,7 +386,12 @@ class CatalogRebuildIT {
       var key = key();
       var id =
           catalog
-              .call(CREATE_UPLOAD, new CreateUpload("photos", key, CatalogFixture.info(0, "")))
+              .call(
+                  CREATE_UPLOAD,
+                  new CreateUpload(
+                      "photos",
+                      key,
+                      CatalogFixture.info(0, "").withAttributes(Map.of("owner", "bob"))))
               .uploadId();
       catalog.call(COMMIT_PART, part("photos", id, key, 1, MIB_5));
       catalog.call(COMMIT_PART, part("photos", id, key, 1, MIB_5));
@@ -771,7 +827,9 @@ class CatalogRebuildIT {
     try (var fenced = new CatalogFixture(FENCED_CONFIG)) {
       var failure =
           fenced.expectFailure(
-              CREATE_UPLOAD, new CreateUpload("bbb", "k", CatalogFixture.info(0, "")));
+              CREATE_UPLOAD,
+              new CreateUpload(
+                  "bbb", "k", CatalogFixture.info(0, "").withAttributes(Map.of("owner", "bob"))));
       assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
       assertThat(failure.detail("what")).isEqualTo("catalog");
       fenced.call(SET_FENCE, new SetFence(FenceCode.LOST, "it is empty", null));

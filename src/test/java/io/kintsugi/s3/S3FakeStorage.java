@@ -124,7 +124,8 @@ public final class S3FakeStorage extends VerticleBase {
                   request.contentType(),
                   request.headers(),
                   request.metadata(),
-                  Instant.now());
+                  Instant.now(),
+                  request.attributes());
           var stored =
               catalog.put(
                   request.bucket(), request.key(), bytes, info, List.of(), request.condition());
@@ -191,8 +192,7 @@ public final class S3FakeStorage extends VerticleBase {
   private ObjectContract.ObjectStored copy(ObjectContract.CopyObject request) {
     var from = catalog.find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId());
     require(from, request.sourceCondition());
-    var given = request.info();
-    var template = given == null ? from.info() : given;
+    var template = request.targetInfo(from.info());
     var info =
         new ObjectInfo(
             from.bytes().length,
@@ -200,7 +200,8 @@ public final class S3FakeStorage extends VerticleBase {
             template.contentType(),
             template.headers(),
             template.metadata(),
-            Instant.now());
+            Instant.now(),
+            template.attributes());
     var stored =
         catalog.put(
             request.bucket(), request.key(), from.bytes(), info, List.of(), request.condition());

@@ -3,6 +3,11 @@ package io.kintsugi.testing;
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -84,6 +89,17 @@ public final class FakeCatalogObjects {
       return new StoredVersion(versionId, info, body, replacement, partSizes, marker, nullVersion);
     }
 
+    StoredVersion withAttributes(Map<String, String> attributes) {
+      return new StoredVersion(
+          versionId,
+          info.withAttributes(attributes),
+          body,
+          segments,
+          partSizes,
+          marker,
+          nullVersion);
+    }
+
     public byte[] bytes() {
       return body.getBytes();
     }
@@ -95,6 +111,8 @@ public final class FakeCatalogObjects {
 
   /// Versions by bucket and key, newest first. Keys without versions are removed.
   private final Map<String, Map<String, List<StoredVersion>>> objects = new TreeMap<>();
+
+  private final Map<String, Map<BucketDocumentKind, String>> documents = new HashMap<>();
 
   private long versions;
   private long finds;
@@ -133,7 +151,16 @@ public final class FakeCatalogObjects {
     handle(bus, CatalogContract.GET_BUCKET, request -> bucket(request.name()));
     handle(bus, CatalogContract.LIST_BUCKETS, _ -> buckets());
     handle(bus, CatalogContract.UPDATE_BUCKET, this::update);
-    handle(bus, CatalogContract.DELETE_BUCKET, request -> deleteBucket(request.name()));
+    handle(
+        bus,
+        CatalogContract.DELETE_BUCKET,
+        request -> {
+          var deleted = deleteBucket(request.name());
+          bus.publish(
+              CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+              new CatalogAttributeContract.BucketDocumentsChanged(request.name()));
+          return deleted;
+        });
     handle(bus, CatalogContract.DELETE_OBJECTS, this::delete);
     handle(bus, CatalogContract.HEAD_OBJECT, this::head);
     handle(bus, CatalogContract.FIND_OBJECT, this::findEntry);
@@ -141,6 +168,34 @@ public final class FakeCatalogObjects {
     handle(bus, CatalogContract.LIST_VERSIONS, this::listVersions);
     handle(bus, CatalogRestripeContract.SWAP_SEGMENT, this::swap);
     bus.handle(CatalogContract.COMMIT_OBJECT, this::commit);
+    handle(
+        bus,
+        CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+        request -> getDocuments(request.bucket()));
+    handle(bus, CatalogAttributeContract.SET_BUCKET_DOCUMENT, this::setDocument);
+    handle(bus, CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, this::updateAttributes);
+  }
+
+  private Map<BucketDocumentKind, String> documentsOf(String bucket) {
+    return documents.computeIfAbsent(bucket(bucket).name(), _ -> new HashMap<>());
+  }
+
+  private synchronized StoredBucketDocuments getDocuments(String bucket) {
+    return new StoredBucketDocuments(documentsOf(bucket));
+  }
+
+  private synchronized EmptyResponse setDocument(SetBucketDocument request) {
+    documentsOf(request.bucket()).compute(request.kind(), (_, _) -> request.content());
+    return new EmptyResponse();
+  }
+
+  private synchronized ObjectHead updateAttributes(UpdateVersionAttributes request) {
+    var stored = find(request.bucket(), request.key(), request.versionId());
+    var history = requireNonNull(objectsIn(request.bucket()).get(request.key()));
+    history.set(
+        history.indexOf(stored),
+        stored.withAttributes(request.applyTo(stored.info().attributes())));
+    return head(new HeadObject(request.bucket(), request.key(), stored.versionId()));
   }
 
   public static KintsugiException notFound(String what) {
@@ -152,6 +207,7 @@ public final class FakeCatalogObjects {
       throw KintsugiException.of(FailureCode.CONFLICT, "it exists", "what", "bucket");
     }
     ensureBucket(create.name());
+    documentsOf(create.name()).putAll(create.documents());
     return bucket(create.name());
   }
 
@@ -195,6 +251,7 @@ public final class FakeCatalogObjects {
     }
     buckets.remove(name);
     objects.remove(name);
+    documents.remove(name);
     return new EmptyResponse();
   }
 

@@ -155,7 +155,8 @@ public final class FakeCatalogUploads {
             uploadInfo.contentType(),
             uploadInfo.headers(),
             uploadInfo.metadata(),
-            Instant.now());
+            Instant.now(),
+            uploadInfo.attributes());
     var stored =
         catalog.put(
             request.bucket(),

@@ -1,5 +1,8 @@
 package io.kintsugi.catalog.bucket;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -10,6 +13,7 @@ import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.common.PoolTopology;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -33,6 +37,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +48,8 @@ public final class BucketRepository {
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region";
 
   /// The change log payload for a created or updated bucket.
+  ///
+  /// @param documents the initial documents of a created bucket
   public record BucketChange(
       String name,
       ErasureLayout layout,
@@ -52,7 +59,9 @@ public final class BucketRepository {
       @Nullable String region,
       Instant created,
       long version,
-      @Nullable String versioning) {}
+      @Nullable String versioning,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
+          Map<BucketDocumentKind, String> documents) {}
 
   private final Database db;
   private final MessageBus bus;
@@ -72,6 +81,7 @@ public final class BucketRepository {
     SqlIds.requireText("region", request.region());
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
+    request.documents().values().forEach(BucketDocumentRepository::requireContent);
     return requestedOrClusterLayout(request)
         .compose(given -> create(request, given.orElse(null), bucketClass));
   }
@@ -96,8 +106,13 @@ public final class BucketRepository {
         TreeRepository.requireNameUnused(tx, request.name())
             .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
-            .compose(rows ->
-                logChange(tx, requireInserted(rows, request.name()), ChangeKind.BUCKET_CREATED))
+            .map(rows -> requireInserted(rows, request.name()))
+            .compose(row ->
+                BucketDocumentRepository.awaitNameReleased(tx, request.name())
+                    .compose(_ ->
+                        BucketDocumentRepository.insertAll(tx, request.name(), request.documents()))
+                    .compose(
+                        _ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, request.documents())))
             .map(BucketRepository::toBucket));
   }
 
@@ -171,8 +186,8 @@ public final class BucketRepository {
                 request.onShortage(),
                 request.versioning());
           })
-          .compose(
-              rows -> logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED))
+          .compose(rows ->
+              logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);
     });
   }
@@ -211,6 +226,7 @@ public final class BucketRepository {
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
               .compose(_ ->
                   Database.run(tx, RetentionPolicyRepository.DELETE_BUCKET_POLICY, request.name()))
+              .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, request);
                 return sequencer.append(tx);
@@ -233,7 +249,8 @@ public final class BucketRepository {
         row.getString("versioning"));
   }
 
-  private static Future<Row> logChange(SqlConnection tx, Row row, ChangeKind kind) {
+  private static Future<Row> logChange(
+      SqlConnection tx, Row row, ChangeKind kind, Map<BucketDocumentKind, String> documents) {
     var bucket = toBucket(row);
     return ChangeSequencer.appendOne(
             tx,
@@ -247,7 +264,8 @@ public final class BucketRepository {
                 row.getString("region"),
                 bucket.created(),
                 bucket.version(),
-                bucket.versioning()))
+                bucket.versioning(),
+                documents))
         .map(_ -> row);
   }
 
@@ -290,7 +308,7 @@ public final class BucketRepository {
   }
 
   /// A name that PostgreSQL cannot store cannot belong to any bucket.
-  private static String requireStorableName(String name) {
+  static String requireStorableName(String name) {
     if (!SqlIds.isStorable(name)) {
       throw CatalogErrors.bucketNotFound("(invalid name)");
     }

@@ -39,15 +39,17 @@ public final class ChangeSequencer {
           FROM allocated, unnest($3::text[], $4::text[]) WITH ORDINALITY AS u(kind, body, i)
       ), inserted AS (
         INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
-                             metadata, created, segments, part_sizes, marker, null_version, seq)
+                             metadata, created, segments, part_sizes, marker, null_version, seq,
+                             attributes)
         SELECT u.version_id, u.bucket_id, u.key, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
-               u.part_sizes::bigint[], u.marker, u.null_version, base + u.i
+               u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb
           FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
                             $10::text[], $11::text[], $12::text[], $13::timestamptz[],
-                            $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[])
+                            $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[],
+                            $19::text[])
                AS u(version_id, bucket_id, key, size_bytes, etag, content_type, headers,
-                    metadata, created, segments, part_sizes, marker, null_version, i)
+                    metadata, created, segments, part_sizes, marker, null_version, i, attributes)
       )
       SELECT base FROM allocated
       """;
@@ -58,7 +60,7 @@ public final class ChangeSequencer {
           """
           ), deleted AS (
             UPDATE version v SET deleted_seq = base + u.i, noncurrent = false
-              FROM allocated, unnest($19::uuid[], $20::int[]) AS u(version_id, i)
+              FROM allocated, unnest($20::uuid[], $21::int[]) AS u(version_id, i)
              WHERE v.version_id = u.version_id
           )
           SELECT base\
@@ -67,7 +69,7 @@ public final class ChangeSequencer {
   private final UnnestParameters changes = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT);
+          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT, TEXT);
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
   private boolean dataWritten;
 
@@ -108,7 +110,8 @@ public final class ChangeSequencer {
             .collect(Collectors.joining(",", "{", "}")),
         newVersion.marker(),
         newVersion.nullVersion(),
-        changes.size());
+        changes.size(),
+        toSortedJson(info.attributes()));
   }
 
   public void deleteVersion(UUID versionId) {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
+import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -145,6 +146,8 @@ public final class TreeRepository {
                 + COLUMNS,
             request.name(),
             json)
+        .compose(savedRows ->
+            BucketDocumentRepository.awaitNameReleased(tx, request.name()).map(savedRows))
         .compose(savedRows -> {
           var tree = toTree(savedRows.iterator().next());
           return ChangeSequencer.appendOne(tx, ChangeKind.TREE_SAVED, tree);
@@ -199,7 +202,11 @@ public final class TreeRepository {
   }
 
   public static Future<RowSet<Row>> drop(SqlConnection tx, DropTree request) {
-    return Database.run(tx, "DELETE FROM tree WHERE name = $1", request.name());
+    return Database.run(tx, "DELETE FROM tree WHERE name = $1", request.name())
+        .compose(rows ->
+            rows.rowCount() == 0
+                ? Future.succeededFuture(rows)
+                : BucketDocumentRepository.deleteAll(tx, request.name()).map(rows));
   }
 
   public static Future<?> replay(SqlConnection tx, Tree tree) {

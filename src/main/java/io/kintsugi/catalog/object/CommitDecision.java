@@ -8,14 +8,17 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -135,6 +138,19 @@ public sealed interface CommitDecision {
     SqlIds.requireText("etag", info.etag());
     SqlIds.requireTexts("headers", info.headers());
     SqlIds.requireTexts("metadata", info.metadata());
+    requireAttributes(info.attributes());
+  }
+
+  static void requireAttributes(Map<String, String> attributes) {
+    SqlIds.requireTexts("attributes", attributes);
+    long bytes = 0;
+    for (var attribute : attributes.entrySet()) {
+      bytes += (attribute.getKey() + attribute.getValue()).getBytes(StandardCharsets.UTF_8).length;
+    }
+    if (bytes > VersionAttributes.MAX_BYTES) {
+      throw CatalogErrors.invalid(
+          "The attributes of a version are limited to " + VersionAttributes.MAX_BYTES + " bytes");
+    }
   }
 
   static void requireSegments(String sessionId, List<Segment> segments, long sizeBytes) {

@@ -235,7 +235,8 @@ public final class MultipartCompleter {
             info.contentType(),
             info.headers(),
             info.metadata(),
-            env.clock().instant()));
+            env.clock().instant(),
+            info.attributes()));
   }
 
   private ChangeSequencer.NewVersion toNewVersion(

@@ -38,7 +38,7 @@ import java.util.UUID;
 public final class MultipartUploadRepository {
   static final String COLUMNS =
       "u.upload_id, u.key, u.content_type, u.headers, u.metadata, u.created, u.state,"
-          + " u.version_id, u.part_list, b.bucket_id, b.name";
+          + " u.version_id, u.part_list, u.attributes, b.bucket_id, b.name";
 
   /// Finds an upload only if its id, bucket and key all match.
   static final String FIND =
@@ -99,14 +99,15 @@ public final class MultipartUploadRepository {
               return Database.run(
                   tx,
                   "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
-                      + " metadata) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
-                      + " $6::text::jsonb) ON CONFLICT DO NOTHING",
+                      + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
+                      + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
                   id,
                   bucket.id(),
                   request.key(),
                   info.contentType(),
                   ChangeSequencer.toSortedJson(info.headers()),
-                  ChangeSequencer.toSortedJson(info.metadata()));
+                  ChangeSequencer.toSortedJson(info.metadata()),
+                  ChangeSequencer.toSortedJson(info.attributes()));
             })
             .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
             .map(rows -> toUpload(rows.iterator().next()))
@@ -387,7 +388,8 @@ public final class MultipartUploadRepository {
             row.getString("content_type"),
             ObjectRowMapper.toStringMap(row.getJsonObject("headers")),
             ObjectRowMapper.toStringMap(row.getJsonObject("metadata")),
-            created);
+            created,
+            ObjectRowMapper.toStringMap(row.getJsonObject("attributes")));
     return new Upload(
         SqlIds.hex(row.getUUID("upload_id")),
         row.getString("name"),

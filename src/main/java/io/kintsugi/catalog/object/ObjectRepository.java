@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -20,6 +21,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up object versions and their segments for reads.
@@ -84,24 +86,36 @@ public final class ObjectRepository {
 
   public Future<ObjectHead> head(HeadObject request) {
     return findVersion(request.bucket(), request.key(), request.versionId())
-        .map(row ->
-            new ObjectHead(
-                request.bucket(),
-                request.key(),
-                SqlIds.hex(row.getUUID("version_id")),
-                ObjectRowMapper.toObjectInfo(row),
-                List.of(row.getArrayOfLongs("part_sizes")),
-                ObjectRowMapper.publicId(row)));
+        .map(row -> toHead(request.bucket(), row, ObjectRowMapper.toObjectInfo(row)));
+  }
+
+  static ObjectHead toHead(String bucket, Row row, ObjectInfo info) {
+    return new ObjectHead(
+        bucket,
+        row.getString("key"),
+        SqlIds.hex(row.getUUID("version_id")),
+        info,
+        List.of(row.getArrayOfLongs("part_sizes")),
+        ObjectRowMapper.publicId(row));
   }
 
   private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
+    return findVersion(db::query, bucket, key, versionId);
+  }
+
+  /// Fails with NOT_FOUND unless the version exists and is not a delete marker.
+  static Future<Row> findVersion(
+      BiFunction<String, Object[], Future<RowSet<Row>>> query,
+      String bucket,
+      String key,
+      @Nullable String versionId) {
     if (!SqlIds.isStorable(bucket)) {
       return Future.failedFuture(CatalogErrors.bucketNotFound("(invalid name)"));
     }
     if (!SqlIds.isStorable(key)) {
       return Future.failedFuture(keyNotFound(bucket, key));
     }
-    return queryVersion(bucket, key, versionId)
+    return queryVersion(query, bucket, key, versionId)
         .map(rows -> {
           if (rows.size() == 0) {
             throw CatalogErrors.bucketNotFound(bucket);
@@ -119,17 +133,21 @@ public final class ObjectRepository {
         });
   }
 
-  private Future<RowSet<Row>> queryVersion(String bucket, String key, @Nullable String versionId) {
+  private static Future<RowSet<Row>> queryVersion(
+      BiFunction<String, Object[], Future<RowSet<Row>>> query,
+      String bucket,
+      String key,
+      @Nullable String versionId) {
     if (versionId == null) {
-      return db.query(FIND_CURRENT, bucket, key);
+      return query.apply(FIND_CURRENT, new Object[] {bucket, key});
     }
     if (versionId.equals(VersioningMode.NULL_ID)) {
-      return db.query(FIND_NULL_VERSION, bucket, key);
+      return query.apply(FIND_NULL_VERSION, new Object[] {bucket, key});
     }
     var id = SqlIds.uuidOrNull(versionId);
     return id == null
         ? Future.failedFuture(versionNotFound(bucket, key, versionId))
-        : db.query(FIND_BY_ID, bucket, key, id);
+        : query.apply(FIND_BY_ID, new Object[] {bucket, key, id});
   }
 
   private static KintsugiException deleteMarkerFailure(

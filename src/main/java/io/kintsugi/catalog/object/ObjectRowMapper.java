@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class ObjectRowMapper {
   static final String VERSION_COLUMNS =
       "v.version_id, v.seq, v.size_bytes, v.etag, v.content_type, v.headers, v.metadata,"
-          + " v.created, v.part_sizes, v.key, v.marker, v.null_version";
+          + " v.created, v.part_sizes, v.key, v.marker, v.null_version, v.attributes";
 
   static final String FIND_VERSIONS =
       "SELECT "
@@ -178,7 +178,8 @@ public final class ObjectRowMapper {
         info.contentType(),
         info.headers(),
         info.metadata(),
-        truncateToMicros(info.created()));
+        truncateToMicros(info.created()),
+        info.attributes());
   }
 
   static Instant truncateToMicros(Instant time) {
@@ -192,7 +193,8 @@ public final class ObjectRowMapper {
         row.getString("content_type"),
         toStringMap(row.getJsonObject("headers")),
         toStringMap(row.getJsonObject("metadata")),
-        row.getOffsetDateTime("created").toInstant());
+        row.getOffsetDateTime("created").toInstant(),
+        toStringMap(row.getJsonObject("attributes")));
   }
 
   static Map<String, String> toStringMap(JsonObject json) {

@@ -4,6 +4,7 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
+import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -19,6 +20,7 @@ import io.kintsugi.catalog.object.CommitTransaction;
 import io.kintsugi.catalog.object.DeletePlan;
 import io.kintsugi.catalog.object.MultipartCompleter;
 import io.kintsugi.catalog.object.ObjectDeleter;
+import io.kintsugi.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
@@ -26,6 +28,7 @@ import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
@@ -204,6 +207,11 @@ public final class ChangeReplayer {
           WriteIntentRepository.replayCompletion(
               tx, decode(change, WriteIntentRepository.IntentCompleted.class));
       case POLICY_SAVED -> savePolicy(decode(change, PolicyRow.class));
+      case BUCKET_DOCUMENT_SET ->
+          BucketDocumentRepository.apply(tx, decode(change, SetBucketDocument.class));
+      case VERSION_ATTRIBUTES_SET ->
+          VersionAttributeUpdater.apply(
+              tx, decode(change, VersionAttributeUpdater.AttributesSet.class));
       case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
       case UNKNOWN ->
           Future.failedFuture(
@@ -227,24 +235,26 @@ public final class ChangeReplayer {
 
   private Future<?> createBucket(BucketRepository.BucketChange bucket) {
     return run(
-        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
-            + " versioning)"
-            + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
-        bucket.name(),
-        bucket.layout().k(),
-        bucket.layout().m(),
-        bucket.bucketClass(),
-        bucket.strategy().label(),
-        bucket.onShortage(),
-        bucket.region(),
-        bucket.created().atOffset(ZoneOffset.UTC),
-        bucket.version(),
-        bucket.versioning());
+            "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
+                + " versioning)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+            bucket.name(),
+            bucket.layout().k(),
+            bucket.layout().m(),
+            bucket.bucketClass(),
+            bucket.strategy().label(),
+            bucket.onShortage(),
+            bucket.region(),
+            bucket.created().atOffset(ZoneOffset.UTC),
+            bucket.version(),
+            bucket.versioning())
+        .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
   }
 
   private Future<?> deleteBucket(String name) {
     return run("DELETE FROM bucket WHERE name = $1", name)
-        .compose(_ -> run(RetentionPolicyRepository.DELETE_BUCKET_POLICY, name));
+        .compose(_ -> run(RetentionPolicyRepository.DELETE_BUCKET_POLICY, name))
+        .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
   }
 
   private Future<?> updateBucket(BucketRepository.BucketChange bucket) {
@@ -311,8 +321,9 @@ public final class ChangeReplayer {
 
   private Future<?> createUpload(Upload upload) {
     return run(
-        "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created)"
-            + " SELECT $1, bucket_id, $3, $4, $5::text::jsonb, $6::text::jsonb, $7"
+        "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created,"
+            + " attributes)"
+            + " SELECT $1, bucket_id, $3, $4, $5::text::jsonb, $6::text::jsonb, $7, $8::text::jsonb"
             + " FROM bucket WHERE name = $2",
         SqlIds.uuid(upload.uploadId()),
         upload.bucket(),
@@ -320,7 +331,8 @@ public final class ChangeReplayer {
         upload.info().contentType(),
         ChangeSequencer.toSortedJson(upload.info().headers()),
         ChangeSequencer.toSortedJson(upload.info().metadata()),
-        upload.created().atOffset(ZoneOffset.UTC));
+        upload.created().atOffset(ZoneOffset.UTC),
+        ChangeSequencer.toSortedJson(upload.info().attributes()));
   }
 
   private Future<?> advanceSession(Change change, WriteSessionRepository.SessionAdvanced session) {

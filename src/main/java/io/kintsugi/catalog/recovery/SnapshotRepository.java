@@ -23,6 +23,7 @@ public final class SnapshotRepository {
   static final List<String> TABLES =
       List.of(
           "bucket",
+          "bucket_document",
           "origin",
           "policy",
           "version",

@@ -51,15 +51,15 @@ final class VersionReplayer {
       WITH inserted AS (
         INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
                              headers, metadata, created, segments, part_sizes, marker,
-                             null_version)
+                             null_version, attributes)
         SELECT b.bucket_id, u.key, u.seq, u.version_id, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
-               u.part_sizes::bigint[], u.marker, u.null_version
+               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb
           FROM unnest($1::text[], $2::text[], $3::bigint[], $4::uuid[], $5::bigint[], $6::text[],
                       $7::text[], $8::text[], $9::text[], $10::timestamptz[], $11::int[],
-                      $12::text[], $13::bool[], $14::bool[])
+                      $12::text[], $13::bool[], $14::bool[], $15::text[])
                AS u(bucket, key, seq, version_id, size_bytes, etag, content_type, headers,
-                    metadata, created, segments, part_sizes, marker, null_version)
+                    metadata, created, segments, part_sizes, marker, null_version, attributes)
           JOIN bucket b ON b.name = u.bucket
         RETURNING bucket_id, key, version_id, size_bytes, etag, created, marker, null_version
       )
@@ -88,7 +88,7 @@ final class VersionReplayer {
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL);
+          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, TEXT);
 
   VersionReplayer add(Change change, ReplayedVersion version) {
     var at = ChangeReplayer.timeOf(change);
@@ -114,7 +114,8 @@ final class VersionReplayer {
             .map(String::valueOf)
             .collect(Collectors.joining(",", "{", "}")),
         version.marker(),
-        version.nullVersion() == null || version.nullVersion());
+        version.nullVersion() == null || version.nullVersion(),
+        ChangeSequencer.toSortedJson(info.attributes()));
     return this;
   }
 

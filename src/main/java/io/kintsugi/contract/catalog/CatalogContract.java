@@ -103,11 +103,25 @@ public final class CatalogContract {
   ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2); in a cluster, one that survives the loss of a
   ///   node
   /// @param region the region sent by the client; stored only for GetBucketLocation
+  /// @param documents the initial configuration documents
   public record CreateBucket(
       String name,
       @Nullable ErasureLayout layout,
       @Nullable String bucketClass,
-      @Nullable String region) {}
+      @Nullable String region,
+      Map<BucketDocumentKind, String> documents) {
+    public CreateBucket {
+      documents = Map.copyOf(documents);
+    }
+
+    public CreateBucket(
+        String name,
+        @Nullable ErasureLayout layout,
+        @Nullable String bucketClass,
+        @Nullable String region) {
+      this(name, layout, bucketClass, region, Map.of());
+    }
+  }
 
   public record GetBucket(String name) {}
 

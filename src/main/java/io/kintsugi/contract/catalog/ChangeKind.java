@@ -29,6 +29,8 @@ public enum ChangeKind {
   WRITE_INTENT_RETAINED("deed-kept"),
   WRITE_INTENT_COMPLETED("deed-ended"),
   POLICY_SAVED("policy-saved"),
+  BUCKET_DOCUMENT_SET("bucket-document-set"),
+  VERSION_ATTRIBUTES_SET("version-attributes-set"),
 
   /// A kind written by a newer version, which this version cannot replay.
   UNKNOWN("unknown");

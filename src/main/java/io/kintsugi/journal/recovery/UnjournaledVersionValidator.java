@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.WriteId;
@@ -77,13 +78,14 @@ final class UnjournaledVersionValidator {
         draft.bucket(),
         draft.key(),
         Objects.requireNonNull(draft.version(), "manifest has no version"),
-        new ObjectInfo(
-            sizeBytes,
-            Objects.requireNonNull(etag, "last segment has no ETag"),
-            attributes.contentType(),
-            attributes.headers(),
-            attributes.metadata(),
-            draft.created()),
+        VersionAttributes.fromFooterHeaders(
+            new ObjectInfo(
+                sizeBytes,
+                Objects.requireNonNull(etag, "last segment has no ETag"),
+                attributes.contentType(),
+                attributes.headers(),
+                attributes.metadata(),
+                draft.created())),
         segments,
         draft.created());
   }

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -63,7 +64,7 @@ public final class ObjectCommitter {
             job.bucket(),
             job.key(),
             result.versionId(),
-            info,
+            VersionAttributes.fromFooterHeaders(info),
             result.segments(),
             condition);
     return commitWithRetry(

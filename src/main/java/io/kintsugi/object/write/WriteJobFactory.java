@@ -3,6 +3,7 @@ package io.kintsugi.object.write;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -22,7 +23,7 @@ public final class WriteJobFactory {
 
   /// Creates the job for a single-part object.
   ///
-  /// @param info supplies the content type, headers and user metadata
+  /// @param info supplies the content type, headers, user metadata and version attributes
   public Future<WriteJob> forObject(String bucket, String key, long sizeBytes, ObjectInfo info) {
     return create(bucket, key, sizeBytes, info, null);
   }
@@ -45,7 +46,9 @@ public final class WriteJobFactory {
     }
     try {
       var upload = part == null ? null : new Upload(part.uploadId(), part.number());
-      var attributes = Attributes.of(info.contentType(), info.headers(), info.metadata());
+      var attributes =
+          Attributes.of(
+              info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
       var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
       return Future.succeededFuture(
           new WriteJob(bucket, key, sizeBytes, attributes, upload, created));

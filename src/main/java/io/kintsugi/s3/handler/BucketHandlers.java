@@ -2,6 +2,7 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -17,6 +18,7 @@ import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
+import java.util.EnumMap;
 import java.util.Map;
 
 /// Handles creating, listing and deleting buckets, and queries for their configuration.
@@ -63,9 +65,6 @@ public final class BucketHandlers {
   }
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateBucket create) {
-    if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
-      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
-    }
     return requireOwner(context.authenticated().principal(), create.bucket())
         .compose(_ -> BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true))
         .compose(document ->
@@ -73,9 +72,22 @@ public final class BucketHandlers {
                 .request(
                     CatalogContract.CREATE_BUCKET,
                     new CatalogContract.CreateBucket(
-                        create.bucket(), null, null, XmlRequestParser.parseLocation(document))))
+                        create.bucket(),
+                        null,
+                        null,
+                        XmlRequestParser.parseLocation(document),
+                        initialDocuments(context))))
         .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
+  }
+
+  /// Returns the documents that the headers of a CreateBucket request ask for.
+  private static Map<BucketDocumentKind, String> initialDocuments(S3RequestContext context) {
+    var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
+    if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
+      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
+    }
+    return documents;
   }
 
   /// Tells a writer that the bucket exists instead of denying it, because clients such as rclone

@@ -22,6 +22,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Handles CopyObject and UploadPartCopy between regular buckets.
@@ -87,7 +88,9 @@ public final class CopyHandlers {
             copy.key(),
             info,
             ReadPreconditions.parseWriteCondition(context.head()),
-            context.exchange().id()));
+            context.exchange().id(),
+            NewVersionAttributes.of(context),
+            List.of()));
   }
 
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {

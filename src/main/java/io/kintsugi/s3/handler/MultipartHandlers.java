@@ -35,7 +35,9 @@ public final class MultipartHandlers {
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
     ObjectHeaders.rejectUnsupported(context.head());
-    var info = ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant());
+    var info =
+        ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant())
+            .withAttributes(NewVersionAttributes.of(context));
     return env.bus()
         .request(
             CatalogMultipartContract.CREATE_UPLOAD,

@@ -57,6 +57,7 @@ public final class PutHandlers {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
+    var attributes = NewVersionAttributes.of(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     // Checksum headers can be stored, because the body is verified against them before the commit.
     var headers = new HashMap<>(info.headers());
@@ -77,7 +78,8 @@ public final class PutHandlers {
                             headers,
                             info.metadata(),
                             ReadPreconditions.parseWriteCondition(head),
-                            sink.offer()))
+                            sink.offer(),
+                            attributes))
                     .map(stored -> {
                       context.exchange().addResponseHeader(VERSION_ID_HEADER, stored.publicId());
                       return stored.info().etag();

@@ -3,14 +3,24 @@ package io.kintsugi.s3.http;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.XmlElement;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 
 /// Reads a small request body, such as an XML document, into memory.
 public final class BufferedRequestBody implements RequestBodyPump.Target {
+  private static final int MAX_XML_BYTES = 64 * 1024;
+
   private final Buffer content = Buffer.buffer();
 
   private BufferedRequestBody() {}
+
+  /// Reads, verifies and parses an XML document of at most 64 KiB.
+  public static Future<XmlElement> readXml(
+      RuntimeEnvironment env, S3RequestContext context, String rootName) {
+    return read(env, context, MAX_XML_BYTES, true)
+        .map(document -> XmlElement.parse(document, rootName));
+  }
 
   /// Reads and verifies the body.
   ///

@@ -3,6 +3,7 @@ package io.kintsugi.s3.http;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.PayloadSigningMode;
+import io.kintsugi.s3.bucket.BucketDocuments;
 import io.kintsugi.s3.protocol.RunningChecksum;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -11,7 +12,10 @@ import java.util.Arrays;
 import java.util.Map;
 
 /// An authenticated request and its HTTP exchange, as passed to the handlers.
-public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authenticated) {
+///
+/// @param documents the configuration of the bucket that the request addresses
+public record S3RequestContext(
+    S3Exchange exchange, AuthenticatedRequest authenticated, BucketDocuments documents) {
   private static final long MAX_PUT_BYTES = 5L * 1024 * 1024 * 1024;
 
   public S3RequestHead head() {

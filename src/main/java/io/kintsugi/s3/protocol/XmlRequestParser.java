@@ -20,7 +20,7 @@ public final class XmlRequestParser {
   private static final int MAX_KEYS = 1000;
   private static final int MAX_PARTS = 10_000;
   private static final int MAX_DEPTH = 8;
-  private static final XMLInputFactory FACTORY = createFactory();
+  static final XMLInputFactory FACTORY = createFactory();
 
   public record DeleteRequest(List<CatalogContract.DeleteKey> keys, boolean quiet) {
     public DeleteRequest {

@@ -1,0 +1,139 @@
+package io.kintsugi.catalog.bucket;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.ObjectRowMapper;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Stores the configuration documents of buckets and trees.
+public final class BucketDocumentRepository {
+  private static final int MAX_CONTENT_BYTES = 256 * 1024;
+
+  /// Outlasts the documents that gateways have cached, with a margin for the commit.
+  private static final double NAME_HOLD_SECONDS =
+      CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
+
+  private static final String FIND =
+      "SELECT d.kind, d.content FROM (SELECT FROM bucket WHERE name = $1"
+          + " UNION ALL SELECT FROM tree WHERE name = $1) b"
+          + " LEFT JOIN bucket_document d ON d.bucket = $1";
+
+  private static final String UPSERT =
+      "INSERT INTO bucket_document (bucket, kind, content) VALUES ($1, $2, $3)"
+          + " ON CONFLICT (bucket, kind) DO UPDATE SET content = excluded.content";
+
+  private static final String DELETE_ALL =
+      """
+      WITH deleted AS (DELETE FROM bucket_document WHERE bucket = $1 RETURNING kind),
+           released AS (DELETE FROM bucket_name_hold WHERE ctid IN (
+             SELECT ctid FROM bucket_name_hold WHERE expires < now() FOR UPDATE SKIP LOCKED))
+      INSERT INTO bucket_name_hold (bucket, expires)
+      SELECT $1, clock_timestamp() + make_interval(secs => $2)
+       WHERE EXISTS (SELECT FROM deleted) AND (SELECT count(*) FROM node) > 1
+      """;
+
+  private static final String AWAIT_NAME =
+      "SELECT pg_sleep(least($2::float8, extract(epoch FROM expires - clock_timestamp())::float8))"
+          + " FROM bucket_name_hold WHERE bucket = $1 ORDER BY expires DESC LIMIT 1";
+
+  private final Database db;
+
+  public BucketDocumentRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<StoredBucketDocuments> get(GetBucketDocuments request) {
+    return db.query(FIND, BucketRepository.requireStorableName(request.bucket()))
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw CatalogErrors.bucketNotFound(request.bucket());
+          }
+          var documents = new HashMap<BucketDocumentKind, String>();
+          for (var row : rows) {
+            if (row.getString(0) != null) {
+              documents.put(BucketDocumentKind.ofStoredName(row.getString(0)), row.getString(1));
+            }
+          }
+          return new StoredBucketDocuments(documents);
+        });
+  }
+
+  public Future<EmptyResponse> set(SetBucketDocument request) {
+    var name = BucketRepository.requireStorableName(request.bucket());
+    requireContent(request.content());
+    return db.inTransaction(tx ->
+            lockOwner(tx, name)
+                .compose(_ -> apply(tx, request))
+                .compose(rows ->
+                    rows.rowCount() == 0
+                        ? Future.succeededFuture(request)
+                        : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, request)))
+        .map(_ -> new EmptyResponse());
+  }
+
+  /// Keeps the bucket or tree from being deleted, so that no document outlives it.
+  private static Future<?> lockOwner(SqlConnection tx, String name) {
+    var buckets = ObjectRowMapper.lockBucket(tx, name);
+    var trees = Database.run(tx, "SELECT FROM tree WHERE name = $1 FOR KEY SHARE", name);
+    return Future.all(buckets, trees)
+        .compose(_ ->
+            buckets.result().isEmpty() && trees.result().size() == 0
+                ? Future.failedFuture(CatalogErrors.bucketNotFound(name))
+                : Future.succeededFuture());
+  }
+
+  public static Future<RowSet<Row>> apply(SqlConnection tx, SetBucketDocument change) {
+    var kind = change.kind().storedName();
+    return change.content() == null
+        ? Database.run(
+            tx,
+            "DELETE FROM bucket_document WHERE bucket = $1 AND kind = $2",
+            change.bucket(),
+            kind)
+        : Database.run(tx, UPSERT, change.bucket(), kind, change.content());
+  }
+
+  public static Future<?> insertAll(
+      SqlConnection tx, String bucket, Map<BucketDocumentKind, String> documents) {
+    return Future.all(
+        documents.entrySet().stream()
+            .map(
+                entry -> apply(tx, new SetBucketDocument(bucket, entry.getKey(), entry.getValue())))
+            .toList());
+  }
+
+  /// Deletes the documents of a deleted bucket or tree. In a cluster, the name stays reserved until
+  /// every node has dropped them from its cache, even if the event does not reach it.
+  public static Future<?> deleteAll(SqlConnection tx, String bucket) {
+    return Database.run(tx, DELETE_ALL, bucket, NAME_HOLD_SECONDS);
+  }
+
+  /// Delays the creation of a bucket or tree while its name is reserved by [#deleteAll].
+  public static Future<?> awaitNameReleased(SqlConnection tx, String bucket) {
+    return Database.run(tx, AWAIT_NAME, bucket, NAME_HOLD_SECONDS);
+  }
+
+  static void requireContent(@Nullable String content) {
+    SqlIds.requireText("document", content);
+    if (content != null && content.getBytes(StandardCharsets.UTF_8).length > MAX_CONTENT_BYTES) {
+      throw CatalogErrors.invalid(
+          "A bucket document is limited to " + MAX_CONTENT_BYTES + " bytes");
+    }
+  }
+}

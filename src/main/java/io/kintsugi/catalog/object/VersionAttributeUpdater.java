@@ -1,0 +1,75 @@
+package io.kintsugi.catalog.object;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.TransactionConflictException;
+import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.catalog.ChangeKind;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// Changes the attributes of an object version under the lock of its key.
+public final class VersionAttributeUpdater {
+  /// The change log payload, with all attributes that the version has afterwards.
+  public record AttributesSet(
+      String bucket, String key, String versionId, Map<String, String> attributes) {}
+
+  private final Database db;
+
+  public VersionAttributeUpdater(Database db) {
+    this.db = db;
+  }
+
+  public Future<ObjectHead> update(UpdateVersionAttributes request) {
+    SqlIds.requireText("bucket", request.bucket());
+    SqlIds.requireText("key", request.key());
+    var key = new BucketKey(request.bucket(), request.key());
+    // A retry after an in-doubt commit could change a version written since.
+    return db.inTransactionAtMostOnce(tx ->
+        ObjectRowMapper.lockBucket(tx, request.bucket())
+            .compose(_ ->
+                Database.run(
+                    tx,
+                    ObjectRowMapper.LOCK_HEADS,
+                    ObjectRowMapper.sortedKeyParameters(Stream.of(key))))
+            .compose(heads ->
+                ObjectRepository.findVersion(
+                        (sql, values) -> Database.run(tx, sql, values),
+                        request.bucket(),
+                        request.key(),
+                        request.versionId())
+                    .compose(row ->
+                        // Without a locked head, the key was created after the attempt to lock it.
+                        heads.size() == 0
+                            ? Future.failedFuture(new TransactionConflictException())
+                            : update(tx, request, row))));
+  }
+
+  private Future<ObjectHead> update(SqlConnection tx, UpdateVersionAttributes request, Row row) {
+    var info = ObjectRowMapper.toObjectInfo(row);
+    var attributes = request.applyTo(info.attributes());
+    CommitDecision.requireAttributes(attributes);
+    var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));
+    if (attributes.equals(info.attributes())) {
+      return Future.succeededFuture(head);
+    }
+    var change = new AttributesSet(head.bucket(), head.key(), head.versionId(), attributes);
+    return apply(tx, change)
+        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.VERSION_ATTRIBUTES_SET, change))
+        .map(head);
+  }
+
+  public static Future<?> apply(SqlConnection tx, AttributesSet change) {
+    return Database.run(
+        tx,
+        "UPDATE version SET attributes = $2::text::jsonb WHERE version_id = $1",
+        SqlIds.uuid(change.versionId()),
+        ChangeSequencer.toSortedJson(change.attributes()));
+  }
+}

@@ -1,0 +1,79 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for the configuration documents of buckets and the attributes of object versions.
+public final class CatalogAttributeContract {
+  /// How long a gateway may use documents after it began to load them.
+  public static final Duration DOCUMENT_TTL = Duration.ofSeconds(1);
+
+  /// Published after a document was set or removed, or its bucket was deleted.
+  public static final Topic<BucketDocumentsChanged> BUCKET_DOCUMENTS_CHANGED =
+      new Topic<>("catalog.event.bucket-documents-changed.v1", BucketDocumentsChanged.class);
+
+  public static final RpcMethod<GetBucketDocuments, StoredBucketDocuments> GET_BUCKET_DOCUMENTS =
+      new RpcMethod<>(
+          "catalog.call.get-bucket-documents.v1",
+          GetBucketDocuments.class,
+          StoredBucketDocuments.class);
+  public static final RpcMethod<SetBucketDocument, EmptyResponse> SET_BUCKET_DOCUMENT =
+      new RpcMethod<>(
+          "catalog.call.set-bucket-document.v1", SetBucketDocument.class, EmptyResponse.class);
+  public static final RpcMethod<UpdateVersionAttributes, ObjectHead> UPDATE_VERSION_ATTRIBUTES =
+      new RpcMethod<>(
+          "catalog.call.update-version-attributes.v1",
+          UpdateVersionAttributes.class,
+          ObjectHead.class);
+
+  public record BucketDocumentsChanged(String bucket) {}
+
+  /// Returns all documents of a bucket or tree. Fails with NOT_FOUND (`what=bucket`).
+  public record GetBucketDocuments(String bucket) {}
+
+  public record StoredBucketDocuments(Map<BucketDocumentKind, String> documents) {
+    public StoredBucketDocuments {
+      documents = Map.copyOf(documents);
+    }
+  }
+
+  /// Replaces one document of a bucket or tree. Fails with NOT_FOUND (`what=bucket`).
+  ///
+  /// @param content at most 256 KiB, or null to remove the document
+  public record SetBucketDocument(
+      String bucket, BucketDocumentKind kind, @Nullable String content) {}
+
+  /// Changes attributes of a version and returns the result. Fails like
+  /// [CatalogContract.FindObject].
+  ///
+  /// @param versionId null for the current version
+  /// @param removedPrefixes attributes whose name starts with one of these are removed first
+  /// @param values the attributes to add or replace
+  public record UpdateVersionAttributes(
+      String bucket,
+      String key,
+      @Nullable String versionId,
+      List<String> removedPrefixes,
+      Map<String, String> values) {
+    public UpdateVersionAttributes {
+      removedPrefixes = List.copyOf(removedPrefixes);
+      values = Map.copyOf(values);
+    }
+
+    public Map<String, String> applyTo(Map<String, String> attributes) {
+      var updated = new HashMap<>(attributes);
+      updated.keySet().removeIf(name -> removedPrefixes.stream().anyMatch(name::startsWith));
+      updated.putAll(values);
+      return updated;
+    }
+  }
+
+  private CatalogAttributeContract() {}
+}

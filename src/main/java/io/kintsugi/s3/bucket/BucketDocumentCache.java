@@ -1,0 +1,110 @@
+package io.kintsugi.s3.bucket;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.kintsugi.common.BucketDocumentEpoch;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
+
+/// Reads and writes bucket documents for one gateway instance, and caches them for a second.
+///
+/// A change on this node takes effect at once through [BucketDocumentEpoch], and a change on
+/// another node through its event. If the event is lost, the entry expires. Concurrent requests
+/// share one load. Failures and missing buckets are not cached.
+public final class BucketDocumentCache {
+  private static final long TTL_NANOS = CatalogAttributeContract.DOCUMENT_TTL.toNanos();
+  private static final long MAX_CHARS = 4L * 1024 * 1024;
+  private static final int ENTRY_OVERHEAD_CHARS = 512;
+
+  /// @param loadStartNanos the documents reflect every change that was committed before this time
+  private record Entry(long epoch, long loadStartNanos, Future<BucketDocuments> documents) {
+    int weight() {
+      return ENTRY_OVERHEAD_CHARS + (documents.succeeded() ? documents.result().totalChars() : 0);
+    }
+  }
+
+  private final RuntimeEnvironment env;
+  private final BucketDocumentEpoch epoch;
+  private final Cache<String, Entry> entries =
+      Caffeine.newBuilder()
+          .executor(Runnable::run)
+          .maximumWeight(MAX_CHARS)
+          .<String, Entry>weigher((_, entry) -> entry.weight())
+          .build();
+
+  public BucketDocumentCache(RuntimeEnvironment env, BucketDocumentEpoch epoch) {
+    this.env = env;
+    this.epoch = epoch;
+    env.bus()
+        .subscribe(
+            CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+            changed -> entries.invalidate(changed.bucket()));
+  }
+
+  /// Never fails; see [BucketDocuments#isAvailable].
+  public Future<BucketDocuments> get(String bucket) {
+    var entry = entries.getIfPresent(bucket);
+    if (entry == null
+        || entry.epoch() != epoch.current()
+        || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
+      return load(bucket, entry == null ? null : entry.documents().result());
+    }
+    var documents = entry.documents();
+    // A new future keeps the caller out of the trace of the request that loaded the entry.
+    return documents.succeeded() ? Future.succeededFuture(documents.result()) : documents;
+  }
+
+  /// @param previous reused if nothing has changed, which preserves its parsed forms
+  private Future<BucketDocuments> load(String bucket, @Nullable BucketDocuments previous) {
+    long loadEpoch = epoch.current();
+    long startNanos = env.nanos();
+    var documents =
+        env.bus()
+            .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
+            .map(stored ->
+                previous != null && previous.hasTexts(stored.documents())
+                    ? previous
+                    : BucketDocuments.of(stored.documents()))
+            .otherwise(cause -> {
+              var failure = KintsugiException.from(cause);
+              return failure.is(FailureCode.NOT_FOUND)
+                  ? BucketDocuments.NONE
+                  : BucketDocuments.unavailable(failure);
+            });
+    var entry = new Entry(loadEpoch, startNanos, documents);
+    entries.put(bucket, entry);
+    return documents.onSuccess(loaded -> {
+      if (loaded.isAvailable() && loaded.exists()) {
+        // Weighs the entry again, now that its size is known.
+        entries.asMap().replace(bucket, entry, entry);
+      } else {
+        entries.asMap().remove(bucket, entry);
+      }
+    });
+  }
+
+  /// Replaces a document. Fails with NOT_FOUND if the bucket does not exist.
+  public Future<Void> put(String bucket, BucketDocumentKind kind, String content) {
+    return set(new SetBucketDocument(bucket, kind, content));
+  }
+
+  /// Removes a document if it is present. Fails with NOT_FOUND if the bucket does not exist.
+  public Future<Void> remove(String bucket, BucketDocumentKind kind) {
+    return set(new SetBucketDocument(bucket, kind, null));
+  }
+
+  /// Also advances the epoch here, because the catalog may run on another node.
+  private Future<Void> set(SetBucketDocument request) {
+    return env.bus()
+        .request(CatalogAttributeContract.SET_BUCKET_DOCUMENT, request)
+        .andThen(_ -> epoch.advance())
+        .mapEmpty();
+  }
+}

@@ -1,0 +1,117 @@
+package io.kintsugi.s3.protocol;
+
+import java.io.ByteArrayInputStream;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import javax.xml.stream.XMLStreamException;
+import javax.xml.stream.XMLStreamReader;
+import org.jspecify.annotations.Nullable;
+
+/// An element of a small XML request document. Namespaces are ignored, DTDs are rejected, and every
+/// violation is reported as MalformedXML.
+///
+/// @param text the character data directly inside the element, not stripped
+public record XmlElement(
+    String name, Map<String, String> attributes, String text, List<XmlElement> children) {
+  private static final int MAX_DEPTH = 8;
+
+  public XmlElement {
+    attributes = Map.copyOf(attributes);
+    children = List.copyOf(children);
+  }
+
+  /// Parses a document whose root element must have the given name.
+  public static XmlElement parse(byte[] document, String rootName) {
+    XmlElement root = null;
+    try {
+      var reader =
+          XmlRequestParser.FACTORY.createXMLStreamReader(new ByteArrayInputStream(document));
+      while (reader.hasNext()) {
+        switch (reader.next()) {
+          case XMLStreamReader.START_ELEMENT -> root = read(reader, 1);
+          case XMLStreamReader.DTD -> throw malformed("A DTD is not allowed.");
+          default -> {}
+        }
+      }
+      reader.close();
+    } catch (XMLStreamException _) {
+      throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
+    }
+    if (root == null || !root.name().equals(rootName)) {
+      throw malformed("The root element must be " + rootName + ".");
+    }
+    return root;
+  }
+
+  private static XmlElement read(XMLStreamReader reader, int depth) throws XMLStreamException {
+    if (depth > MAX_DEPTH) {
+      throw malformed("The document is nested too deeply.");
+    }
+    var name = reader.getLocalName();
+    var attributes = new HashMap<String, String>();
+    for (int i = 0; i < reader.getAttributeCount(); i++) {
+      attributes.put(reader.getAttributeLocalName(i), reader.getAttributeValue(i));
+    }
+    var text = new StringBuilder();
+    var children = new ArrayList<XmlElement>();
+    for (int event = reader.next(); event != XMLStreamReader.END_ELEMENT; event = reader.next()) {
+      switch (event) {
+        case XMLStreamReader.START_ELEMENT -> children.add(read(reader, depth + 1));
+        case XMLStreamReader.CHARACTERS, XMLStreamReader.CDATA -> text.append(reader.getText());
+        default -> {}
+      }
+    }
+    return new XmlElement(name, attributes, text.toString(), children);
+  }
+
+  public @Nullable String attribute(String localName) {
+    return attributes.get(localName);
+  }
+
+  public List<XmlElement> children(String childName) {
+    return children.stream().filter(child -> child.name().equals(childName)).toList();
+  }
+
+  /// Returns null if the child is absent, and throws if it is repeated.
+  public @Nullable XmlElement child(String childName) {
+    var found = children(childName);
+    if (found.size() > 1) {
+      throw malformed(childName + " must not be repeated.");
+    }
+    return found.isEmpty() ? null : found.getFirst();
+  }
+
+  public XmlElement requiredChild(String childName) {
+    var child = child(childName);
+    if (child == null) {
+      throw malformed(name + " must contain " + childName + ".");
+    }
+    return child;
+  }
+
+  /// Returns null if the child is absent, and throws if it contains elements.
+  public @Nullable String childText(String childName) {
+    var child = child(childName);
+    return child == null ? null : child.allowOnly().text();
+  }
+
+  public String requiredText(String childName) {
+    return requiredChild(childName).allowOnly().text();
+  }
+
+  /// Throws if a child has any other name.
+  public XmlElement allowOnly(String... childNames) {
+    for (var child : children) {
+      if (!List.of(childNames).contains(child.name())) {
+        throw malformed(name + " must not contain " + child.name() + ".");
+      }
+    }
+    return this;
+  }
+
+  public static S3GatewayException malformed(String message) {
+    return S3GatewayException.of(S3ErrorCode.MALFORMED_XML, message);
+  }
+}
