@@ -373,6 +373,8 @@ public final class CatalogVerticle extends VerticleBase {
         verifications::saveExpectedChecksum);
     dispatcher.handle(CatalogTreeContract.GET_FILE_ROOT, files::getRoot);
     dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, files::saveRoot);
+    dispatcher.handle(
+        CatalogLeaseContract.CHECK_LEASE_EPOCH, request -> LeaseRepository.checkEpoch(db, request));
     var intents = new WriteIntentRepository(db);
     fenceChecked.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, intents::open);
     fenceChecked.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, intents::find);

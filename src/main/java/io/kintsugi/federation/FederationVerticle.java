@@ -1,12 +1,13 @@
 package io.kintsugi.federation;
 
 import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeWriteContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.core.KeyedSerialExecutor;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
@@ -102,7 +103,7 @@ public final class FederationVerticle extends VerticleBase {
     var runner =
         new SingletonRunner(
             env,
-            "tree-writer",
+            CatalogLeaseContract.TREE_WRITER_LEASE,
             term -> {
               var syncClient = new FileSyncClient(term);
               var keyQueue = new KeyedSerialExecutor();
@@ -144,7 +145,7 @@ public final class FederationVerticle extends VerticleBase {
   }
 
   private static void registerWriteHandlers(
-      RuntimeEnvironment env,
+      LeaseTerm env,
       TreeRegistry registry,
       FileOriginStateCache origins,
       FileLocator locator,

@@ -1,10 +1,16 @@
 package io.kintsugi.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.TREE_WRITER_LEASE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
@@ -42,6 +48,7 @@ class CatalogWriteIntentIT {
 
   @BeforeEach
   void createTree() {
+    acquireLease("node-1");
     var sources = List.of(new Source("nas", "a", 1), new Source("box", "", 2));
     var tree =
         catalog.call(
@@ -76,7 +83,7 @@ class CatalogWriteIntentIT {
   private static OpenWriteIntent request(
       int n, IntentKind kind, boolean open, PendingReplica... replicas) {
     return new OpenWriteIntent(
-        id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now");
+        id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now", 1);
   }
 
   private void retain(WriteIntent intent, PendingReplica... pending) {
@@ -229,5 +236,26 @@ class CatalogWriteIntentIT {
                     request(3, IntentKind.DELETED, false, unobserved(null)))
                 .code())
         .isEqualTo(FailureCode.NOT_FOUND);
+  }
+
+  private long acquireLease(String holder) {
+    return catalog
+        .call(CatalogLeaseContract.ACQUIRE_LEASE, new AcquireLease(TREE_WRITER_LEASE, holder))
+        .epoch();
+  }
+
+  @Test
+  void takeoverRefusesTheIntentsAndEpochOfThePreviousHolder() {
+    var check = CatalogLeaseContract.CHECK_LEASE_EPOCH;
+    catalog.call(CatalogLeaseContract.RELEASE_LEASE, new ReleaseLease(TREE_WRITER_LEASE, "node-1"));
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1));
+
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, acquireLease("node-2")));
+
+    assertThatThrownBy(() -> catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1)))
+        .hasMessageContaining("taken over");
+    assertThatThrownBy(() -> open(1, IntentKind.DELETED, false, unobserved(null)))
+        .hasMessageContaining("taken over");
+    assertThat(findIntents()).isEmpty();
   }
 }

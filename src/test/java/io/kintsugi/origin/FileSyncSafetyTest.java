@@ -277,4 +277,16 @@ class FileSyncSafetyTest {
     var withAcl = new UserFileAttributes(0640, 1, 1, Map.of(UserFileAttributes.POSIX_ACL, ACL));
     assertThat(withAcl.safeMode(true, true)).isEqualTo(0600);
   }
+
+  @Test
+  void syncOfAPreviousLeaseHolderDoesNotRecreateADeletedFile() throws Exception {
+    start();
+    Files.write(path("source"), FileSyncTest.random(1, 100));
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    fixture.treeWriterEpoch = 2;
+
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
+
+    assertThat(path("target")).doesNotExist();
+  }
 }

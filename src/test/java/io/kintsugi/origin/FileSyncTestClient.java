@@ -82,6 +82,7 @@ final class FileSyncTestClient {
                 expectedTarget,
                 bytesPerSecond,
                 modified,
+                1,
                 source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));

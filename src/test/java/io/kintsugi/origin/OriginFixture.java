@@ -6,6 +6,7 @@ import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
@@ -110,6 +111,10 @@ public final class OriginFixture {
   public volatile boolean catalogEmpty = true;
   volatile boolean refuseSaves;
   volatile boolean journalRepairFails;
+  public volatile long treeWriterEpoch = 1;
+
+  /// The response to an epoch check is withheld until this future completes.
+  public volatile Future<Void> epochCheckGate = Future.succeededFuture();
 
   volatile @Nullable String catalogFenceReason;
 
@@ -157,6 +162,16 @@ public final class OriginFixture {
           root -> {
             roots.put(root.originId(), String.valueOf(root.identity()));
             return Future.succeededFuture(new EmptyResponse());
+          });
+      bus.handle(
+          CatalogLeaseContract.CHECK_LEASE_EPOCH,
+          request -> {
+            boolean current = request.epoch() == treeWriterEpoch;
+            return epochCheckGate.compose(_ ->
+                current
+                    ? Future.succeededFuture(new EmptyResponse())
+                    : Future.failedFuture(
+                        KintsugiException.of(FailureCode.UNAVAILABLE, "taken over")));
           });
       sessions.registerHandlers(bus);
       bus.handle(

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -145,5 +146,28 @@ public final class LeaseRepository {
                         FailureReason.LEASE,
                         "The " + name + " lease has expired or was taken over by another node"))
                 : Future.succeededFuture());
+  }
+
+  /// Like [#requireEpoch], but accepts an expired lease that no other holder has taken.
+  public static Future<EmptyResponse> requireNoTakeover(SqlConnection tx, String name, long epoch) {
+    return Database.run(
+            tx, "SELECT FROM lease WHERE name = $1 AND epoch = $2 FOR KEY SHARE", name, epoch)
+        .map(rows -> requireFound(rows.size(), name));
+  }
+
+  public static Future<EmptyResponse> checkEpoch(Database db, CheckLeaseEpoch request) {
+    return db.query(
+            "SELECT FROM lease WHERE name = $1 AND epoch = $2", request.name(), request.epoch())
+        .map(rows -> requireFound(rows.size(), request.name()));
+  }
+
+  private static EmptyResponse requireFound(int rows, String name) {
+    if (rows == 0) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The " + name + " lease was taken over by another node",
+          FailureReason.LEASE);
+    }
+    return new EmptyResponse();
   }
 }

@@ -2,10 +2,12 @@ package io.kintsugi.catalog.federation;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
@@ -132,7 +134,9 @@ public final class WriteIntentRepository {
     SqlIds.requireKey(request.key());
     request.pendingReplicas().forEach(replica -> SqlIds.requireText("path", replica.path()));
     return db.inTransaction(tx ->
-        Database.run(tx, LOCK_KEY, request.tree(), request.key())
+        LeaseRepository.requireNoTakeover(
+                tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
+            .compose(_ -> Database.run(tx, LOCK_KEY, request.tree(), request.key()))
             .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", request.tree()))
             .compose(rows -> {
               if (rows.size() == 0) {

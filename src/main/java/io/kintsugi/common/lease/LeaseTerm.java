@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 /// When the term ends, its timers, handlers and subscriptions are cancelled, its events are dropped
 /// and its requests fail with UNAVAILABLE. A service whose process was paused beyond the lease
 /// therefore cannot act when it resumes. A request that was already sent can still arrive late;
-/// where that would be harmful, it must carry the [#epoch] for the catalog to check.
+/// where that would be harmful, it must carry the [#epoch] for its receiver to check.
 public final class LeaseTerm implements RuntimeEnvironment {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseTerm.class);
 

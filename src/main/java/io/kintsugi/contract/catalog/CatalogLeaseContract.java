@@ -10,6 +10,9 @@ public final class CatalogLeaseContract {
   /// The lease of garbage collection, whose epoch the catalog checks before data is removed.
   public static final String GC_LEASE = "gc";
 
+  /// The lease of the node that modifies trees. Origins check its epoch before they change a file.
+  public static final String TREE_WRITER_LEASE = "tree-writer";
+
   public static final RpcMethod<AcquireLease, LeaseStatus> ACQUIRE_LEASE =
       new RpcMethod<>("catalog.call.acquire-lease.v1", AcquireLease.class, LeaseStatus.class, 5_000)
           .local();
@@ -27,6 +30,13 @@ public final class CatalogLeaseContract {
       new RpcMethod<>(
               "catalog.call.release-lease.v1", ReleaseLease.class, EmptyResponse.class, 2_000)
           .local();
+
+  /// Fails with UNAVAILABLE (`what=lease`) if the lease has changed hands since the given epoch.
+  public static final RpcMethod<CheckLeaseEpoch, EmptyResponse> CHECK_LEASE_EPOCH =
+      new RpcMethod<>(
+          "catalog.call.check-lease-epoch.v1", CheckLeaseEpoch.class, EmptyResponse.class, 10_000);
+
+  public record CheckLeaseEpoch(String name, long epoch) {}
 
   /// Renews the holder's lease, or takes it if it is free or has expired.
   ///

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// have applied it.
 public final class CatalogWriteIntentContract {
   /// Stores an intent, replacing the key's previous one. Idempotent by id. Fails with CONFLICT
-  /// (`what=key-busy`) while another intent is in progress, or NOT_FOUND (`what=bucket`).
+  /// (`what=key-busy`) while another intent is in progress, NOT_FOUND (`what=bucket`), or
+  /// UNAVAILABLE (`what=lease`) after a takeover of the tree writer lease.
   public static final RpcMethod<OpenWriteIntent, WriteIntent> OPEN_WRITE_INTENT =
       new RpcMethod<>(
           "catalog.call.open-write-intent.v1", OpenWriteIntent.class, WriteIntent.class);
@@ -103,6 +104,7 @@ public final class CatalogWriteIntentContract {
   /// @param open whether the operation may still be undone
   /// @param node the node that performs it
   /// @param processInstanceId the id of that node's process, or null if unknown
+  /// @param epoch the epoch of that node's tree writer lease
   public record OpenWriteIntent(
       String id,
       String tree,
@@ -113,7 +115,8 @@ public final class CatalogWriteIntentContract {
       boolean open,
       List<PendingReplica> pendingReplicas,
       String node,
-      @Nullable String processInstanceId) {
+      @Nullable String processInstanceId,
+      long epoch) {
     public OpenWriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);
     }

@@ -45,8 +45,7 @@ public final class OriginFileSyncContract {
   /// @param sourceFingerprint the required source version, or null for the current one
   /// @param expectedTarget the precondition on the target, or null to replace any version
   /// @param bytesPerSecond the rate limit, applied to each read and write separately; 0 for none
-  ///   Requests that a file be made identical to its replica on another origin.
-  ///
+  /// @param epoch of the tree writer lease, checked before the new copy is published
   /// @param modified the modification time to set if the backend supports it; null for the time of
   ///   writing
   public record SyncFile(
@@ -58,6 +57,7 @@ public final class OriginFileSyncContract {
       @Nullable ExpectedTarget expectedTarget,
       long bytesPerSecond,
       @Nullable Instant modified,
+      long epoch,
       StreamTicket ticket) {}
 
   /// A precondition on the target. On a mismatch the sync changes nothing and fails with CONFLICT

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A write has four steps: begin a staged file, stream its data, seal it (durable but invisible),
 /// and publish it atomically or discard it. A staged file is discarded after ten idle minutes.
+///
+/// A request with an `epoch` changes nothing and fails with CONFLICT (`what=lease`) unless the
+/// catalog confirms that it is the current epoch of the tree writer lease.
 public final class OriginFileWriteContract {
   /// Stages a file and creates missing directories below the required one. Fails with CONFLICT if a
   /// parent is not a directory (`what=folder-is-file`) or the path is one (`what=file-is-folder`),
@@ -72,7 +75,7 @@ public final class OriginFileWriteContract {
   ///
   /// @param expected null to replace any version; otherwise a mismatch fails with CONFLICT
   ///   (`what=file-changed`)
-  public record PublishFile(String stagingId, @Nullable ExpectedFile expected) {}
+  public record PublishFile(String stagingId, @Nullable ExpectedFile expected, long epoch) {}
 
   /// A precondition on the file being replaced.
   ///
@@ -86,11 +89,7 @@ public final class OriginFileWriteContract {
   /// Requests removal of a file.
   ///
   /// @param quarantine whether to preserve the content in quarantine
-  public record RemoveFile(String path, Fingerprint fingerprint, boolean quarantine) {
-    public RemoveFile(String path, Fingerprint fingerprint) {
-      this(path, fingerprint, false);
-    }
-  }
+  public record RemoveFile(String path, Fingerprint fingerprint, boolean quarantine, long epoch) {}
 
   private OriginFileWriteContract() {}
 }

@@ -2,6 +2,7 @@ package io.kintsugi.federation.maintenance;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
@@ -13,7 +14,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -44,10 +44,10 @@ public final class FileSyncClient {
     }
   }
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
   private final KeyedSerialExecutor originQueue = new KeyedSerialExecutor();
 
-  public FileSyncClient(RuntimeEnvironment env) {
+  public FileSyncClient(LeaseTerm env) {
     this.env = env;
   }
 
@@ -82,6 +82,7 @@ public final class FileSyncClient {
                     replaced != null && replaced.isCorrupt()),
                 bytesPerSecond,
                 modifiedTime(request),
+                env.epoch(),
                 lines.ticket()))
         .onFailure(cause -> abort(lines, done, KintsugiException.from(cause)));
     return done.future();

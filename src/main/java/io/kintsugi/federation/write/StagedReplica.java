@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
@@ -11,7 +12,6 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
@@ -24,13 +24,12 @@ import org.slf4j.LoggerFactory;
 /// A temporary file on one origin, invisible to readers until it is published.
 ///
 /// @param id the origin's handle for the file
-record StagedReplica(
-    RuntimeEnvironment env, Source source, String path, String id, ByteStreamSink sink) {
+record StagedReplica(LeaseTerm env, Source source, String path, String id, ByteStreamSink sink) {
   private static final Logger LOG = LoggerFactory.getLogger(StagedReplica.class);
 
   /// @param modified the modification time to set, or null for the time of writing
   static Future<StagedReplica> begin(
-      RuntimeEnvironment env,
+      LeaseTerm env,
       Source source,
       String key,
       long sizeBytes,
@@ -65,7 +64,8 @@ record StagedReplica(
   Future<Fingerprint> publish(@Nullable ExpectedFile precondition) {
     return env.bus()
         .request(
-            OriginFileWriteContract.PUBLISH_FILE.at(originId()), new PublishFile(id, precondition))
+            OriginFileWriteContract.PUBLISH_FILE.at(originId()),
+            new PublishFile(id, precondition, env.epoch()))
         .map(FoundFile::fingerprint);
   }
 

@@ -1,9 +1,9 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.QuarantineFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
 
@@ -15,7 +15,7 @@ final class SupersededFileHandler {
 
   private SupersededFileHandler() {}
 
-  static Future<Void> quarantine(RuntimeEnvironment env, FileReplica copy) {
+  static Future<Void> quarantine(LeaseTerm env, FileReplica copy) {
     var call = OriginFileWriteContract.QUARANTINE_FILE.at(copy.originId());
     return env.bus()
         .request(
@@ -25,12 +25,12 @@ final class SupersededFileHandler {
         .mapEmpty();
   }
 
-  static Future<Void> remove(RuntimeEnvironment env, FileReplica copy, boolean quarantine) {
+  static Future<Void> remove(LeaseTerm env, FileReplica copy, boolean quarantine) {
     var call = OriginFileWriteContract.REMOVE_FILE.at(copy.originId());
     return env.bus()
         .request(
             call,
-            new RemoveFile(copy.path(), copy.fingerprint(), quarantine),
+            new RemoveFile(copy.path(), copy.fingerprint(), quarantine, env.epoch()),
             call.timeoutMillis()
                 + (quarantine ? copy.fingerprint().sizeBytes() / MIN_BYTES_PER_MILLI : 0))
         .mapEmpty();

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntries;
@@ -13,7 +14,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.federation.lookup.ConflictAliases;
 import io.kintsugi.federation.lookup.FileLocator;
@@ -34,14 +34,14 @@ public final class TreeFileDeleter {
   private static final int MAX_KEYS = 1000;
   private static final int CONCURRENCY = 8;
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
   private final FileLocator locator;
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
   private final TreeWriteMetrics metrics;
 
   public TreeFileDeleter(
-      RuntimeEnvironment env,
+      LeaseTerm env,
       FileLocator locator,
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -16,7 +17,6 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
@@ -50,7 +50,7 @@ public final class TreeFileWriter {
 
   private static final int SERVER_ERROR_STATUS = 500;
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
   private final FileOriginStateCache origins;
   private final FileLocator locator;
   private final WriteIntentClient intents;
@@ -61,7 +61,7 @@ public final class TreeFileWriter {
   private final Set<StreamOffer> activeBodies = new HashSet<>();
 
   public TreeFileWriter(
-      RuntimeEnvironment env,
+      LeaseTerm env,
       FileOriginStateCache origins,
       FileLocator locator,
       WriteIntentClient intents,
@@ -358,7 +358,8 @@ public final class TreeFileWriter {
                   env.bus()
                       .request(
                           OriginFileWriteContract.REMOVE_FILE.at(entry.getKey().originId()),
-                          new RemoveFile(entry.getKey().path(), entry.getValue())))
+                          new RemoveFile(
+                              entry.getKey().path(), entry.getValue(), false, env.epoch())))
               .toList());
     }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract;
@@ -18,7 +19,6 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
 /// has been applied to every origin of the tree.
 public final class WriteIntentClient {
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
 
-  public WriteIntentClient(RuntimeEnvironment env) {
+  public WriteIntentClient(LeaseTerm env) {
     this.env = env;
   }
 
@@ -88,7 +88,8 @@ public final class WriteIntentClient {
                 open,
                 locations,
                 env.node(),
-                env.processId()));
+                env.processId(),
+                env.epoch()));
   }
 
   /// Stores the locations that remain to be updated, or completes the intent if there are none.

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract.EntryChange;
@@ -17,7 +18,6 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -45,7 +45,7 @@ public final class WriteIntentReplayer {
 
   private static final int BATCH_SIZE = 50;
 
-  private final RuntimeEnvironment env;
+  private final LeaseTerm env;
   private final TreeRegistry registry;
   private final FileOriginStateCache origins;
   private final FileLocator locator;
@@ -57,7 +57,7 @@ public final class WriteIntentReplayer {
   private boolean released;
 
   public WriteIntentReplayer(
-      RuntimeEnvironment env,
+      LeaseTerm env,
       TreeRegistry registry,
       FileOriginStateCache origins,
       FileLocator locator,

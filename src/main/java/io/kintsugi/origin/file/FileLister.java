@@ -244,7 +244,8 @@ public final class FileLister {
         IoOperationType.READ,
         () ->
             origin
-                .runChecked(() -> FileStat.fingerprint(origin, path))
+                .awaitPendingChanges(path)
+                .compose(_ -> origin.runChecked(() -> FileStat.fingerprint(origin, path)))
                 .onSuccess(_ ->
                     origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
                 .map(FoundFile::new)

@@ -137,17 +137,15 @@ public final class FileWriteHandler {
     var expected = request.expected();
     var published =
         origin
-            .withPathLock(
+            .runFenced(
                 staged.path(),
-                () ->
-                    origin.runCheckedWrite(
-                        () -> {
-                          if (expected != null) {
-                            requireFingerprint(staged.path(), expected.fingerprint());
-                          }
-                          return staged.publish();
-                        },
-                        _ -> {}))
+                request.epoch(),
+                () -> {
+                  if (expected != null) {
+                    requireFingerprint(staged.path(), expected.fingerprint());
+                  }
+                  return staged.publish();
+                })
             .map(FoundFile::new)
             .onComplete(_ -> staged.close())
             .recover(
@@ -213,29 +211,27 @@ public final class FileWriteHandler {
   }
 
   private Future<EmptyResponse> remove(RemoveFile request, boolean moveToQuarantine) {
-    return origin.withPathLock(
+    return origin.runFenced(
         request.path(),
-        () ->
-            origin.runCheckedWrite(
-                () -> {
-                  var current = currentFingerprint(request.path());
-                  if (current == null) {
-                    return new EmptyResponse();
-                  }
-                  if (!current.equals(request.fingerprint())) {
-                    throw FileStat.fileChanged(origin, request.path());
-                  }
-                  if (moveToQuarantine) {
-                    FileQuarantine.move(origin, request.path());
-                  } else {
-                    origin.driver().remove(request.path());
-                  }
-                  if (origin.hasDirectories()) {
-                    origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
-                  }
-                  return new EmptyResponse();
-                },
-                _ -> {}));
+        request.epoch(),
+        () -> {
+          var current = currentFingerprint(request.path());
+          if (current == null) {
+            return new EmptyResponse();
+          }
+          if (!current.equals(request.fingerprint())) {
+            throw FileStat.fileChanged(origin, request.path());
+          }
+          if (moveToQuarantine) {
+            FileQuarantine.move(origin, request.path());
+          } else {
+            origin.driver().remove(request.path());
+          }
+          if (origin.hasDirectories()) {
+            origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+          }
+          return new EmptyResponse();
+        });
   }
 
   private void abortIdleFiles() {

@@ -3,6 +3,8 @@ package io.kintsugi.origin.runtime;
 import static io.kintsugi.contract.catalog.CatalogTreeContract.GET_FILE_ROOT;
 import static io.kintsugi.contract.catalog.CatalogTreeContract.SAVE_FILE_ROOT;
 
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.origin.MarkerState;
@@ -26,7 +28,6 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -243,9 +244,34 @@ public final class FileOrigin extends AbstractOrigin {
     }
   }
 
-  /// Serializes modifications of one path.
-  public <T> Future<T> withPathLock(String path, Supplier<Future<T>> task) {
-    return pathQueues.submit(path, task);
+  /// Modifies a path for the holder of the tree writer lease. Fails with CONFLICT, without running
+  /// the task, unless the catalog confirms the epoch.
+  ///
+  /// The check and the task share the path's lock. A change that passes the check therefore
+  /// precedes every change by a later holder. The origin remembers no epoch, so a restart loses
+  /// nothing.
+  public <T> Future<T> runFenced(String path, long epoch, IoTask<T> task) {
+    return pathQueues.submit(
+        path, () -> requireEpoch(path, epoch).compose(_ -> runCheckedWrite(task, _ -> {})));
+  }
+
+  private Future<?> requireEpoch(String path, long epoch) {
+    return env.bus()
+        .request(
+            CatalogLeaseContract.CHECK_LEASE_EPOCH,
+            new CheckLeaseEpoch(CatalogLeaseContract.TREE_WRITER_LEASE, epoch))
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.CONFLICT,
+                    "Cannot change %s on origin %s: %s"
+                        .formatted(path, id(), KintsugiException.from(cause).text()),
+                    FailureReason.LEASE)));
+  }
+
+  /// Completes after the path's pending modifications. A new lease holder must see their result.
+  public Future<Void> awaitPendingChanges(String path) {
+    return pathQueues.submit(path, Future::succeededFuture);
   }
 
   public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {

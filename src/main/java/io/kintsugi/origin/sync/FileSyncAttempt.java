@@ -162,20 +162,20 @@ final class FileSyncAttempt {
   private Future<Void> publish(StorageDriver.AssembleHandle file) {
     origin.requireWritable();
     return origin
-        .withPathLock(
+        .runFenced(
             request.path(),
-            () ->
-                origin.runChecked(() -> {
-                  requireBaseUnchanged();
-                  if (origin.hasDirectories()) {
-                    origin.directories().syncParents(request.path());
-                  }
-                  inheritance.apply(origin, file);
-                  setModifiedTime(file);
-                  file.publish();
-                  origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
-                  return true;
-                }))
+            request.epoch(),
+            () -> {
+              requireBaseUnchanged();
+              if (origin.hasDirectories()) {
+                origin.directories().syncParents(request.path());
+              }
+              inheritance.apply(origin, file);
+              setModifiedTime(file);
+              file.publish();
+              origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+              return true;
+            })
         .mapEmpty();
   }
 

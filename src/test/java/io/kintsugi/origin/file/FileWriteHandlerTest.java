@@ -35,6 +35,7 @@ import io.kintsugi.driver.StorageDriver.Space;
 import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.origin.ForwardingDriver;
 import io.kintsugi.origin.OriginFixture;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.junit5.VertxExtension;
@@ -94,12 +95,13 @@ class FileWriteHandlerTest {
   @TempDir Path directory;
   private OriginFixture fixture;
   private Path files;
+  private String deployment;
 
   @BeforeEach
   void setUp(Vertx vertx) throws Exception {
     fixture = new OriginFixture(vertx, directory);
     files = Files.createDirectories(fixture.root("files"));
-    fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
+    deployment = fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
     var definition =
         OriginDefinition.of(ID, OriginKind.LOCAL, Map.of("path", files.toString()))
             .withRole(OriginRole.FILES);
@@ -141,7 +143,8 @@ class FileWriteHandlerTest {
 
   private Fingerprint publish(String stagingId, @Nullable ExpectedFile expected) throws Exception {
     return fixture
-        .request(OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(stagingId, expected))
+        .request(
+            OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(stagingId, expected, 1))
         .fingerprint();
   }
 
@@ -328,11 +331,13 @@ class FileWriteHandlerTest {
     assertFails(
         CONFLICT,
         () ->
-            fixture.request(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", stale)),
+            fixture.request(
+                OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", stale, false, 1)),
         "file-changed");
     for (int i = 0; i < 2; i++) {
       var now = i == 0 ? find("k") : stale;
-      fixture.request(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", now));
+      fixture.request(
+          OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", now, false, 1));
       assertThat(files.resolve("k")).doesNotExist();
     }
   }
@@ -344,7 +349,7 @@ class FileWriteHandlerTest {
     for (var path : List.of("k", "mounted/k")) {
       Files.writeString(files.resolve(path), path);
       fixture.request(
-          OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile(path, find(path), true));
+          OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile(path, find(path), true, 1));
       assertThat(files.resolve(path)).doesNotExist();
     }
     try (var quarantined = Files.list(files.resolve(".kintsugi-quarantine"))) {
@@ -382,5 +387,54 @@ class FileWriteHandlerTest {
           .hasSize(2)
           .allSatisfy(file -> assertThat(Files.getAttribute(file, "unix:mode")).isEqualTo(0100600));
     }
+  }
+
+  @Test
+  void publishDelayedPastTakeoverDoesNotReplaceNewerFile() throws Exception {
+    var delayed = stageAndSeal("k", "older".getBytes(UTF_8));
+    fixture.treeWriterEpoch = 2;
+    var newer = new PublishFile(stageAndSeal("k", "newer".getBytes(UTF_8)), null, 2);
+    fixture.request(OriginFileWriteContract.PUBLISH_FILE.at(ID), newer);
+
+    assertFails(CONFLICT, () -> publish(delayed, null), "taken over");
+
+    assertThat(files.resolve("k")).hasContent("newer");
+  }
+
+  @Test
+  void removalDelayedPastTakeoverAndRestartKeepsFile() throws Exception {
+    Files.writeString(files.resolve("k"), "kept");
+    var delayed = new RemoveFile("k", find("k"), false, 1);
+    fixture.treeWriterEpoch = 2;
+    fixture.stop(deployment);
+    fixture.start();
+
+    assertFails(
+        CONFLICT,
+        () -> fixture.request(OriginFileWriteContract.REMOVE_FILE.at(ID), delayed),
+        "taken over");
+
+    assertThat(files.resolve("k")).hasContent("kept");
+  }
+
+  @Test
+  void changeThatPassedTheEpochCheckPrecedesLookupsOfTheNextHolder() throws Exception {
+    var request = new PublishFile(stageAndSeal("k", new byte[3]), null, 1);
+    Files.writeString(files.resolve("other"), "x");
+    Promise<Void> gate = Promise.promise();
+    fixture.epochCheckGate = gate.future();
+    var find = OriginFileReadContract.FIND_FILE.at(ID);
+
+    var found =
+        fixture.onContext(() -> {
+          var bus = fixture.env().bus();
+          bus.request(OriginFileWriteContract.PUBLISH_FILE.at(ID), request);
+          var lookup = bus.request(find, new FindFile("k"));
+          return bus.request(find, new FindFile("other"))
+              .onComplete(_ -> gate.complete())
+              .compose(_ -> lookup);
+        });
+
+    assertThat(found.fingerprint().sizeBytes()).isEqualTo(3);
   }
 }
