@@ -1,8 +1,11 @@
 package io.kintsugi.bench;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
@@ -31,6 +34,18 @@ final class BenchCommands {
     long startNanos = System.nanoTime();
     run(command);
     return (System.nanoTime() - startNanos) / 1e9;
+  }
+
+  static List<Integer> findFreePorts(int count) throws IOException {
+    var sockets = new ArrayList<ServerSocket>();
+    for (int i = 0; i < count; i++) {
+      sockets.add(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
+    }
+    var ports = sockets.stream().map(ServerSocket::getLocalPort).toList();
+    for (var socket : sockets) {
+      socket.close();
+    }
+    return ports;
   }
 
   /// Syncs and drops the page cache. Returns false without permission to drop it.

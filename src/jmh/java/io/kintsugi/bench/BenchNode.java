@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
@@ -44,22 +45,21 @@ final class BenchNode implements AutoCloseable {
 
   /// @param heap the `-Xmx` value
   static BenchNode startWithHeap(String heap, Path data, String... flags) throws IOException {
+    return start("bin/kintsugi", Map.of("KINTSUGI_HEAP", heap), data, flags);
+  }
+
+  static BenchNode start(
+      String launcher, Map<String, String> environment, Path data, String... flags)
+      throws IOException {
     var command =
         new ArrayList<>(
             List.of(
-                "bin/kintsugi",
-                "dev",
-                "--data",
-                data.toString(),
-                "--http-port",
-                "0",
-                "--s3-port",
-                "0"));
+                launcher, "dev", "--data", data.toString(), "--http-port", "0", "--s3-port", "0"));
     command.addAll(List.of(flags));
     var builder =
         new ProcessBuilder(command)
             .redirectError(ProcessBuilder.Redirect.appendTo(data.resolve("node.log").toFile()));
-    builder.environment().put("KINTSUGI_HEAP", heap);
+    builder.environment().putAll(environment);
     var process = builder.start();
     var output = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
     String line;
@@ -74,6 +74,10 @@ final class BenchNode implements AutoCloseable {
 
   private static String valueAfter(String line, String prefix) {
     return line.substring(line.indexOf(prefix) + prefix.length()).strip().split(" ", 2)[0];
+  }
+
+  ProcessHandle process() {
+    return process.toHandle();
   }
 
   String httpUrl() {

@@ -8,6 +8,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.time.Instant;
@@ -61,6 +62,12 @@ final class BenchS3Client {
       throw new IllegalStateException("GET " + path + ": " + response.statusCode());
     }
     return response.body();
+  }
+
+  /// Sends a request and returns the body of its response, which must have status 200.
+  String call(String method, String path, String query, String body) throws Exception {
+    var publisher = HttpRequest.BodyPublishers.ofString(body);
+    return send(signed(method, path, query).method(method, publisher)).body();
   }
 
   /// Uploads the parts of a multipart upload sequentially.
@@ -125,6 +132,17 @@ final class BenchS3Client {
   /// Opens a connection for use by one thread.
   S3Connection connect() throws IOException {
     return new S3Connection(this, base);
+  }
+
+  /// Returns the signed request line and headers of an HTTP/1.1 request.
+  ByteBuffer head(String method, String path, String query, long bodyBytes)
+      throws GeneralSecurityException {
+    var head = new StringBuilder(method + " " + path + (query.isEmpty() ? "" : "?" + query));
+    head.append(" HTTP/1.1\r\nhost: ").append(base.getAuthority());
+    headers(method, path, query)
+        .forEach((name, value) -> head.append("\r\n" + name + ": " + value));
+    head.append("\r\ncontent-length: " + bodyBytes + "\r\n\r\n");
+    return ByteBuffer.wrap(head.toString().getBytes(UTF_8));
   }
 
   /// Returns the signature headers for a request.

@@ -19,40 +19,19 @@ final class S3Connection implements AutoCloseable {
   private static final String HEAD_END = "\r\n\r\n";
 
   private final BenchS3Client signer;
-  private final URI base;
   private final SocketChannel channel;
   private final ByteBuffer incoming = ByteBuffer.allocate(64 << 10);
 
   S3Connection(BenchS3Client signer, URI base) throws IOException {
     this.signer = signer;
-    this.base = base;
     channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
     channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
   }
 
-  /// Uploads `chunk` repeated `times` times (at least once).
-  void put(String path, ByteBuffer chunk, long times) throws IOException, GeneralSecurityException {
-    send(head("PUT", path, chunk.remaining() * times), chunk.duplicate());
-    for (long sent = 1; sent < times; sent++) {
-      send(chunk.duplicate());
-    }
-    readResponse(path);
-  }
-
   /// Downloads and discards an object, returning its size in bytes.
   long get(String path) throws IOException, GeneralSecurityException {
-    send(head("GET", path, 0));
+    send(signer.head("GET", path, "", 0));
     return readResponse(path);
-  }
-
-  private ByteBuffer head(String method, String path, long sizeBytes)
-      throws GeneralSecurityException {
-    var head = new StringBuilder(method + " " + path + " HTTP/1.1\r\nhost: " + base.getAuthority());
-    signer
-        .headers(method, path, "")
-        .forEach((name, value) -> head.append("\r\n" + name + ": " + value));
-    head.append("\r\ncontent-length: " + sizeBytes + HEAD_END);
-    return ByteBuffer.wrap(head.toString().getBytes(ISO_8859_1));
   }
 
   private void send(ByteBuffer... buffers) throws IOException {

@@ -1,0 +1,33 @@
+package io.kintsugi.bench;
+
+import java.nio.file.Path;
+import java.util.List;
+
+/// One side of [MinioBenchmark]: one node with eight disks, or three nodes with two disks each.
+interface ComparedStore extends AutoCloseable {
+  static int disksPerNode(int nodes) {
+    return nodes == 1 ? 8 : 2;
+  }
+
+  String name();
+
+  /// Describes the version, the layout and what is durable when a write is acknowledged.
+  String describe() throws Exception;
+
+  /// Returns one client per node.
+  List<BenchS3Client> endpoints();
+
+  List<ProcessHandle> servers();
+
+  /// Returns the database's process, if there is one.
+  List<ProcessHandle> database();
+
+  /// Returns the number of unmeasured turns before each workload.
+  int warmUpTurns();
+
+  /// Returns the directory with the bucket's shards on a disk of the first node, counted from 1.
+  Path shardDirectory(int disk, String bucket);
+
+  /// Finds the missing shards and returns when they are rebuilt.
+  void heal(String bucket) throws Exception;
+}

@@ -1,0 +1,159 @@
+package io.kintsugi.bench;
+
+import io.kintsugi.config.ClusterCertificates;
+import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.embedded.EmbeddedPgServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// Kintsugi with its default settings, as a side of the comparison.
+final class KintsugiStore implements ComparedStore {
+  /// The JIT compiler competes with the load for the CPUs.
+  private static final int WARM_UP_TURNS = 4;
+
+  private final String name;
+  private final Path root;
+  private final List<BenchNode> nodes = new ArrayList<>();
+  private final Connection connection;
+  private final ProcessHandle postmaster;
+  private @Nullable EmbeddedPgServer sharedDatabase;
+
+  /// @param launcher the `bin/kintsugi` of a build
+  KintsugiStore(String name, String launcher, Path root, int nodeCount) throws Exception {
+    this.name = name;
+    this.root = root;
+    try {
+      var address = nodeCount == 1 ? startNode(launcher) : startCluster(launcher, nodeCount);
+      connection =
+          DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+      postmaster =
+          ProcessHandle.of(Long.parseLong(query("SELECT pg_backend_pid()")))
+              .flatMap(ProcessHandle::parent)
+              .orElseThrow();
+    } catch (Exception e) {
+      stop();
+      throw e;
+    }
+  }
+
+  private PgConnectionConfig startNode(String launcher) throws IOException {
+    var data = Files.createDirectories(root.resolve("n1"));
+    nodes.add(BenchNode.start(launcher, Map.of(), data));
+    return PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
+  }
+
+  private PgConnectionConfig startCluster(String launcher, int count) throws Exception {
+    LoggingConfigurator.setLevel("root", "error");
+    var database = EmbeddedPgServer.start(Files.createDirectories(root.resolve("database")));
+    sharedDatabase = database;
+    var names = IntStream.rangeClosed(1, count).mapToObj(number -> "n" + number).toList();
+    var certificates = root.resolve("certs");
+    ClusterCertificates.issue(certificates, names);
+    var key = ClusterKey.generate(new SecureRandom()).revealHex();
+    var ports = BenchCommands.findFreePorts(2 * count);
+    var addresses = ports.subList(0, count).stream().map(port -> "127.0.0.1:" + port).toList();
+    for (int i = 0; i < count; i++) {
+      var settings =
+          Map.ofEntries(
+              Map.entry("KINTSUGI_NODE", names.get(i)),
+              Map.entry("KINTSUGI_ORIGINS", Integer.toString(ComparedStore.disksPerNode(count))),
+              Map.entry("KINTSUGI_POSTGRES", database.address().revealUri()),
+              Map.entry("KINTSUGI_CLUSTER_KEY", key),
+              Map.entry("KINTSUGI_CLUSTER_ADDRESS", addresses.get(i)),
+              Map.entry("KINTSUGI_CLUSTER_BUS_PORT", ports.get(count + i).toString()),
+              Map.entry("KINTSUGI_CLUSTER_CERTS", certificates.resolve(names.get(i)).toString()),
+              Map.entry("KINTSUGI_PEER_TIMEOUT", "15s"),
+              Map.entry("KINTSUGI_PEERS", String.join(",", addresses)));
+      var data = Files.createDirectories(root.resolve(names.get(i)));
+      nodes.add(BenchNode.start(launcher, settings, data));
+    }
+    return database.address();
+  }
+
+  @Override
+  public String name() {
+    return name;
+  }
+
+  @Override
+  public String describe() throws SQLException {
+    return "%s; syncs at least k+1 shards and their directories, then commits to PostgreSQL %s"
+            .formatted(nodes.size() == 1 ? "6+2" : "4+2, TLS between nodes", show("server_version"))
+        + " (fsync=%s, synchronous_commit=%s, full_page_writes=%s)"
+            .formatted(show("fsync"), show("synchronous_commit"), show("full_page_writes"));
+  }
+
+  @Override
+  public List<BenchS3Client> endpoints() {
+    return nodes.stream().map(BenchNode::s3).toList();
+  }
+
+  @Override
+  public List<ProcessHandle> servers() {
+    return nodes.stream().map(BenchNode::process).toList();
+  }
+
+  @Override
+  public List<ProcessHandle> database() {
+    return List.of(postmaster);
+  }
+
+  @Override
+  public int warmUpTurns() {
+    return WARM_UP_TURNS;
+  }
+
+  @Override
+  public Path shardDirectory(int disk, String bucket) {
+    return root.resolve("n1/origins/disk-" + disk + "/objects");
+  }
+
+  @Override
+  public void heal(String bucket) throws Exception {
+    nodes.getFirst().scan("Quick");
+    while (query("SELECT EXISTS (SELECT FROM heal_task WHERE state = 'open')").equals("t")) {
+      TimeUnit.MILLISECONDS.sleep(20);
+    }
+  }
+
+  private String show(String setting) throws SQLException {
+    return query("SHOW " + setting);
+  }
+
+  private String query(String sql) throws SQLException {
+    try (var statement = connection.createStatement();
+        var rows = statement.executeQuery(sql)) {
+      rows.next();
+      return rows.getString(1);
+    }
+  }
+
+  @Override
+  public void close() throws Exception {
+    connection.close();
+    stop();
+  }
+
+  private void stop() throws Exception {
+    nodes.forEach(node -> node.process().destroy());
+    for (var node : nodes) {
+      node.close();
+    }
+    if (sharedDatabase != null) {
+      sharedDatabase.stop();
+    }
+  }
+}

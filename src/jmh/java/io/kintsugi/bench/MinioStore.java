@@ -1,0 +1,149 @@
+package io.kintsugi.bench;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/// MinIO with two parity shards and otherwise its default settings, as a side of the comparison.
+final class MinioStore implements ComparedStore {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final String ACCESS_KEY = "benchmark";
+  private static final String SECRET_KEY = "benchmark-secret";
+  private static final int START_SECONDS = 90;
+
+  private final String program;
+  private final Path root;
+  private final List<Process> processes = new ArrayList<>();
+  private final List<BenchS3Client> endpoints = new ArrayList<>();
+
+  MinioStore(String program, Path root, int nodeCount) throws Exception {
+    this.program = program;
+    this.root = Files.createDirectories(root);
+    var ports = BenchCommands.findFreePorts(nodeCount);
+    var disks = new ArrayList<String>();
+    for (int node = 1; node <= nodeCount; node++) {
+      var host = nodeCount == 1 ? "" : "http://127.0.0.1:" + ports.get(node - 1);
+      for (int disk = 1; disk <= ComparedStore.disksPerNode(nodeCount); disk++) {
+        disks.add(host + Files.createDirectories(root.resolve("n" + node + "/disk-" + disk)));
+      }
+    }
+    try {
+      for (int port : ports) {
+        startNode("127.0.0.1:" + port, disks);
+      }
+      for (var endpoint : endpoints) {
+        awaitReady(endpoint);
+      }
+    } catch (Exception e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void startNode(String address, List<String> disks) throws IOException {
+    var command = new ArrayList<>(List.of(program, "server", "--quiet", "--address", address));
+    command.addAll(List.of("--certs-dir", root.resolve("certs").toString()));
+    command.addAll(disks);
+    var builder =
+        new ProcessBuilder(command)
+            .redirectErrorStream(true)
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(root.resolve("minio.log").toFile()));
+    builder
+        .environment()
+        .putAll(
+            Map.of(
+                "MINIO_ROOT_USER", ACCESS_KEY,
+                "MINIO_ROOT_PASSWORD", SECRET_KEY,
+                "MINIO_STORAGE_CLASS_STANDARD", "EC:2",
+                // Allows directories on the root file system.
+                "MINIO_CI_CD", "on",
+                "MINIO_BROWSER", "off",
+                "MINIO_UPDATE", "off"));
+    processes.add(builder.start());
+    endpoints.add(new BenchS3Client(URI.create("http://" + address), ACCESS_KEY, SECRET_KEY));
+  }
+
+  private void awaitReady(BenchS3Client endpoint) throws Exception {
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS);
+    while (true) {
+      try {
+        endpoint.get("/");
+        return;
+      } catch (IOException | IllegalStateException e) {
+        if (System.nanoTime() > deadline || !processes.stream().allMatch(Process::isAlive)) {
+          throw new IllegalStateException(
+              "MinIO did not start: " + Files.readString(root.resolve("minio.log")), e);
+        }
+        TimeUnit.MILLISECONDS.sleep(200);
+      }
+    }
+  }
+
+  @Override
+  public String name() {
+    return "minio";
+  }
+
+  @Override
+  public String describe() throws Exception {
+    var version = BenchCommands.run(program, "--version").split("\\s+", 4)[2];
+    return "%s, EC:2 (%s); default durability: syncs shard and metadata files, not directories"
+        .formatted(version, processes.size() == 1 ? "6+2" : "4+2, no TLS between nodes");
+  }
+
+  @Override
+  public List<BenchS3Client> endpoints() {
+    return endpoints;
+  }
+
+  @Override
+  public List<ProcessHandle> servers() {
+    return processes.stream().map(Process::toHandle).toList();
+  }
+
+  @Override
+  public List<ProcessHandle> database() {
+    return List.of();
+  }
+
+  @Override
+  public int warmUpTurns() {
+    return 1;
+  }
+
+  @Override
+  public Path shardDirectory(int disk, String bucket) {
+    return root.resolve("n1/disk-" + disk).resolve(bucket);
+  }
+
+  /// Does what `mc admin heal --recursive` does.
+  @Override
+  public void heal(String bucket) throws Exception {
+    var admin = endpoints.getFirst();
+    var path = "/minio/admin/v3/heal/" + bucket;
+    var started =
+        admin.call("POST", path, "forceStart=true", "{\"recursive\":true,\"scanMode\":1}");
+    var query = "clientToken=" + JSON.readTree(started).get("clientToken").asText();
+    while (true) {
+      var status = JSON.readTree(admin.call("POST", path, query, ""));
+      switch (status.get("Summary").asText()) {
+        case "finished" -> {
+          return;
+        }
+        case "stopped" -> throw new IllegalStateException("MinIO's heal failed: " + status);
+        default -> TimeUnit.MILLISECONDS.sleep(20);
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    processes.forEach(process -> process.destroyForcibly().onExit().join());
+  }
+}

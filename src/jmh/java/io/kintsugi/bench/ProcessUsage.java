@@ -1,0 +1,62 @@
+package io.kintsugi.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// Reads the CPU time and memory of processes and their descendants from `/proc`.
+final class ProcessUsage {
+  private static final int TICK_MICROS = 10_000;
+
+  private ProcessUsage() {}
+
+  /// Returns the user and system time, including that of children that have exited.
+  static long cpuMicros(List<ProcessHandle> roots) {
+    long ticks = 0;
+    for (var process : withDescendants(roots)) {
+      var stat = read(process, "stat");
+      if (!stat.isEmpty()) {
+        var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
+        // utime, stime, cutime, cstime
+        for (int field = 11; field <= 14; field++) {
+          ticks += Long.parseLong(fields[field]);
+        }
+      }
+    }
+    return ticks * TICK_MICROS;
+  }
+
+  static long residentBytes(List<ProcessHandle> roots) {
+    return sum(roots, "Rss:");
+  }
+
+  /// Returns the proportional set size, which counts memory shared by the processes once.
+  static long proportionalBytes(List<ProcessHandle> roots) {
+    return sum(roots, "Pss:");
+  }
+
+  private static long sum(List<ProcessHandle> roots, String label) {
+    return withDescendants(roots).stream()
+        .flatMap(process -> read(process, "smaps_rollup").lines())
+        .filter(line -> line.startsWith(label))
+        .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) * 1024)
+        .sum();
+  }
+
+  private static List<ProcessHandle> withDescendants(List<ProcessHandle> roots) {
+    return roots.stream()
+        .flatMap(root -> Stream.concat(Stream.of(root), root.descendants()))
+        .toList();
+  }
+
+  /// Returns an empty string if the process has exited.
+  private static String read(ProcessHandle process, String file) {
+    try {
+      return Files.readString(Path.of("/proc", Long.toString(process.pid()), file));
+    } catch (IOException _) {
+      return "";
+    }
+  }
+}

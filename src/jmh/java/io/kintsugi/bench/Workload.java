@@ -1,0 +1,184 @@
+package io.kintsugi.bench;
+
+import io.kintsugi.bench.LoadGenerator.Request;
+import io.kintsugi.bench.LoadGenerator.RequestSource;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/// One row of [MinioBenchmark]. Each uses a bucket of its own name.
+///
+/// @param objects the number of objects that exist before the first turn
+/// @param target the required ratio to MinIO's throughput
+record Workload(
+    Kind kind, String suffix, int nodes, int sizeBytes, int clients, int objects, double target) {
+  enum Kind {
+    HEAL,
+    GET,
+    LIST,
+    PUT,
+    DELETE
+  }
+
+  /// Prepares a turn and returns its measured part, which yields the latencies in nanoseconds.
+  interface Turns {
+    Callable<long[]> prepare(Duration duration) throws Exception;
+  }
+
+  private static final int KIB = 1 << 10;
+  private static final int MIB = 1 << 20;
+  private static final Duration UNLIMITED = Duration.ofDays(1);
+  private static final ByteBuffer EMPTY = ByteBuffer.allocateDirect(0);
+  private static final ByteBuffer CONTENT = randomContent(64 * MIB);
+
+  /// In execution order. Healing needs a store without other objects. Deleting comes last, because
+  /// both sides reclaim the space in the background.
+  static final List<Workload> ALL =
+      List.of(
+          new Workload(Kind.HEAL, "8m", 1, 8 * MIB, 4, 128, 1.2),
+          new Workload(Kind.GET, "4k", 1, 4 * KIB, 32, 1000, 3),
+          new Workload(Kind.GET, "256k", 1, 256 * KIB, 16, 256, 1.3),
+          new Workload(Kind.GET, "1m", 1, MIB, 16, 128, 1.3),
+          new Workload(Kind.GET, "64m", 1, 64 * MIB, 4, 8, 1.2),
+          new Workload(Kind.LIST, "1000", 1, 4 * KIB, 4, 1000, 1),
+          new Workload(Kind.PUT, "4k", 1, 4 * KIB, 32, 0, 1),
+          new Workload(Kind.PUT, "4k-serial", 1, 4 * KIB, 1, 0, 1),
+          new Workload(Kind.PUT, "256k", 1, 256 * KIB, 16, 0, 1),
+          new Workload(Kind.PUT, "1m", 1, MIB, 16, 0, 1),
+          new Workload(Kind.PUT, "64m", 1, 64 * MIB, 4, 0, 1.1),
+          new Workload(Kind.DELETE, "4k", 1, 4 * KIB, 32, 0, 1),
+          new Workload(Kind.GET, "4k", 3, 4 * KIB, 32, 500, 1),
+          new Workload(Kind.GET, "64m", 3, 64 * MIB, 4, 8, 1),
+          new Workload(Kind.PUT, "64m", 3, 64 * MIB, 4, 0, 1));
+
+  private static ByteBuffer randomContent(int sizeBytes) {
+    var bytes = new byte[sizeBytes];
+    new Random(1).nextBytes(bytes);
+    return ByteBuffer.allocateDirect(sizeBytes).put(bytes).flip();
+  }
+
+  String name() {
+    return (nodes == 1 ? "" : "cluster-") + singleNodeName();
+  }
+
+  String singleNodeName() {
+    return kind.name().toLowerCase(Locale.ROOT) + "-" + suffix;
+  }
+
+  /// Returns the object bytes per operation, or 0 if the rate is reported in operations.
+  long reportedBytes() {
+    return kind == Kind.HEAL ? (long) sizeBytes * objects : sizeBytes >= 256 * KIB ? sizeBytes : 0;
+  }
+
+  /// Creates the bucket and its objects.
+  Turns setUp(ComparedStore store) throws Exception {
+    store.endpoints().getFirst().put("/" + name(), new byte[0]);
+    put(store, 0, objects, UNLIMITED);
+    var next = new AtomicInteger();
+    return switch (kind) {
+      case HEAL -> _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(1) + 1);
+      case GET -> duration -> get(store, duration);
+      case LIST -> duration -> list(store, duration);
+      case PUT ->
+          duration ->
+              () -> {
+                var latencies = put(store, next.get(), Integer.MAX_VALUE, duration);
+                next.addAndGet(latencies.length);
+                return latencies;
+              };
+      case DELETE ->
+          duration -> {
+            int count = put(store, next.get(), Integer.MAX_VALUE, duration).length;
+            int first = next.getAndAdd(count);
+            RequestSource deletes =
+                (endpoint, number) ->
+                    new Request(
+                        endpoint.head("DELETE", path(first + number), "", 0), EMPTY, 204, 0);
+            return () -> LoadGenerator.run(store.endpoints(), clients, deletes, count, duration);
+          };
+    };
+  }
+
+  private String path(int number) {
+    return "/" + name() + "/object-" + number;
+  }
+
+  private long[] put(ComparedStore store, int first, int count, Duration duration)
+      throws Exception {
+    var body = CONTENT.slice(0, sizeBytes);
+    RequestSource puts =
+        (endpoint, number) ->
+            new Request(endpoint.head("PUT", path(first + number), "", sizeBytes), body, 200, 0);
+    return LoadGenerator.run(store.endpoints(), clients, puts, count, duration);
+  }
+
+  /// Signs the requests in advance, and checks the content of one object per node.
+  private Callable<long[]> get(ComparedStore store, Duration duration) throws Exception {
+    var requests = new HashMap<BenchS3Client, List<Request>>();
+    for (var endpoint : store.endpoints()) {
+      if (!ByteBuffer.wrap(endpoint.get(path(0))).equals(CONTENT.slice(0, sizeBytes))) {
+        throw new IllegalStateException(store.name() + " returned wrong content for " + path(0));
+      }
+      var signed = new ArrayList<Request>();
+      for (int number = 0; number < objects; number++) {
+        signed.add(new Request(endpoint.head("GET", path(number), "", 0), EMPTY, 200, sizeBytes));
+      }
+      requests.put(endpoint, signed);
+    }
+    return repeat(store, duration, (endpoint, n) -> requests.get(endpoint).get(n % objects));
+  }
+
+  private Callable<long[]> list(ComparedStore store, Duration duration) throws Exception {
+    var endpoint = store.endpoints().getFirst();
+    var page = endpoint.call("GET", "/" + name(), "list-type=2", "");
+    if (page.split("<Key>", -1).length != objects + 1) {
+      throw new IllegalStateException(store.name() + " did not list " + objects + " objects");
+    }
+    var head = endpoint.head("GET", "/" + name(), "list-type=2", 0);
+    return repeat(store, duration, (_, _) -> new Request(head, EMPTY, 200, page.length()));
+  }
+
+  private Callable<long[]> repeat(ComparedStore store, Duration duration, RequestSource source) {
+    return () -> LoadGenerator.run(store.endpoints(), clients, source, Integer.MAX_VALUE, duration);
+  }
+
+  /// Deletes the shards on one disk and empties the page cache.
+  private Callable<long[]> loseDisk(ComparedStore store, int disk) throws Exception {
+    long filesBefore = countShardFiles(store);
+    try (var entries = Files.list(store.shardDirectory(disk, name()))) {
+      for (var entry : entries.toList()) {
+        BenchNode.remove(entry);
+      }
+    }
+    BenchCommands.dropCaches();
+    return () -> {
+      long startNanos = System.nanoTime();
+      store.heal(name());
+      long nanos = System.nanoTime() - startNanos;
+      long files = countShardFiles(store);
+      if (files < filesBefore) {
+        throw new IllegalStateException(
+            "%s has %d of %d files after healing".formatted(store.name(), files, filesBefore));
+      }
+      return new long[] {nanos};
+    };
+  }
+
+  private long countShardFiles(ComparedStore store) throws IOException {
+    long count = 0;
+    for (int disk = 1; disk <= ComparedStore.disksPerNode(1); disk++) {
+      try (var paths = Files.walk(store.shardDirectory(disk, name()))) {
+        count += paths.filter(Files::isRegularFile).count();
+      }
+    }
+    return count;
+  }
+}
