@@ -26,7 +26,8 @@ data:
   size: 20Gi
   storageClass: ""
 
-heap: 2g
+# The maximum heap, such as 2g. By default it is 30 % of the memory limit.
+heap: ""
 resources:
   requests:
     cpu: "1"

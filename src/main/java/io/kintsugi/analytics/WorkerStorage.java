@@ -71,7 +71,7 @@ final class WorkerStorage {
         new ReplicaSet.Settings(
             directory.resolve("raft"),
             directory.resolve(config.getString("databaseFile", "samples.duckdb")),
-            config.getLong("memoryBytes", 512L << 20),
+            config.getLong("memoryBytes", Runtime.getRuntime().maxMemory() / 2),
             config.getLong("snapshotEntries", 5_000L),
             reserveBytes);
     founded = new MarkerFile(directory.resolve("founded"));

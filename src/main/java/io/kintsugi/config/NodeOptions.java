@@ -34,7 +34,10 @@ public sealed class NodeOptions permits ServeOptions {
   private static final long BYTES_PER_MB = 1_000_000;
   private static final int MIN_S3_SECRET_LENGTH = 8;
   private static final int DEFAULT_CACHE_GB = 10;
-  private static final int DEFAULT_METADATA_CACHE_MB = 100;
+
+  /// 100 MB, or an eighth of a small heap.
+  private static final int DEFAULT_METADATA_CACHE_MB =
+      (int) Math.min(100, Runtime.getRuntime().maxMemory() / 8_000_000);
 
   @Option(names = "--node", description = "Name of this node (KINTSUGI_NODE), default node-1.")
   private @Nullable String node;

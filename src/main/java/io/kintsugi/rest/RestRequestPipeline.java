@@ -18,8 +18,10 @@ import io.kintsugi.web.PathSuggester;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.RestErrorCode;
 import io.kintsugi.web.StalledRequestLimiter;
+import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.VertxException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpHeaders;
@@ -84,11 +86,20 @@ final class RestRequestPipeline {
     context.response().putHeader(REQUEST_ID, trace).putHeader("X-Content-Type-Options", "nosniff");
     long startNanos = env.nanos();
     context.addEndHandler(_ -> onRequestEnd(context, startNanos));
-    if (isDecodable(context)) {
-      context.next();
-    } else {
+    if (!isDecodable(context)) {
       fail(context, BADLY_ENCODED);
+      return;
     }
+    UploadLimiter.SHARED
+        .run(
+            UploadLimiter.bufferedBytes(context.request()),
+            () -> {
+              var ended = Promise.<Void>promise();
+              context.addEndHandler(_ -> ended.tryComplete());
+              context.next();
+              return ended.future();
+            })
+        .onFailure(cause -> failAndClose(context, ErrorResponse.of(cause)));
   }
 
   /// Checked up front, because the router would log a decoding failure as a server error.

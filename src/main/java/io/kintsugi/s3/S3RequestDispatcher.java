@@ -35,6 +35,7 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
 import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.UploadLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
@@ -134,18 +135,23 @@ final class S3RequestDispatcher {
       var head =
           S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
       var hostBucket = VirtualHosts.hostBucket(head, config.domain());
-      authenticator
-          .authenticate(head, String.valueOf(request.path()), hostBucket)
-          .compose(authenticated -> {
-            var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
-            exchange.setOperation(operation);
-            return loadDocuments(operation)
-                .compose(bucketDocuments -> {
-                  S3Authorizer.authorize(authenticated.principal(), operation);
-                  return route(
-                      new S3RequestContext(exchange, authenticated, bucketDocuments), operation);
-                });
-          })
+      UploadLimiter.SHARED
+          .run(
+              UploadLimiter.bufferedBytes(request),
+              () ->
+                  authenticator
+                      .authenticate(head, String.valueOf(request.path()), hostBucket)
+                      .compose(authenticated -> {
+                        var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
+                        exchange.setOperation(operation);
+                        return loadDocuments(operation)
+                            .compose(bucketDocuments -> {
+                              S3Authorizer.authorize(authenticated.principal(), operation);
+                              return route(
+                                  new S3RequestContext(exchange, authenticated, bucketDocuments),
+                                  operation);
+                            });
+                      }))
           .onFailure(exchange::fail);
     } catch (RuntimeException e) {
       exchange.fail(e);

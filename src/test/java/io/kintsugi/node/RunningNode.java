@@ -154,10 +154,10 @@ public final class RunningNode implements AutoCloseable {
         System.getProperty("kintsugi.node", "").equals("product")
             ? PRODUCTION_OPTIONS
             : FAST_START_OPTIONS);
+    command.addAll(List.of("-Xmx512m", "-XX:+ExitOnOutOfMemoryError"));
     command.addAll(List.of(options));
     command.addAll(
         List.of(
-            "-Xmx512m",
             "-ea:" + BlockBufferPool.class.getName(),
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));

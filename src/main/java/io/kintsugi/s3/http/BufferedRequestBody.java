@@ -4,6 +4,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.XmlElement;
+import io.kintsugi.web.UploadLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 
@@ -41,7 +42,8 @@ public final class BufferedRequestBody implements RequestBodyPump.Target {
     context
         .exchange()
         .onDisconnect(() -> pump.stop(S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY)));
-    return pump.run().map(_ -> body.content.getBytes());
+    // The buffer doubles as it grows, and is copied once.
+    return UploadLimiter.SHARED.run(3 * length, () -> pump.run().map(_ -> body.content.getBytes()));
   }
 
   @Override

@@ -1,0 +1,68 @@
+package io.kintsugi.web;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpServerRequest;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+
+/// Bounds the memory that request bodies occupy in the gateways of this process. Thread-safe.
+///
+/// An upload that does not fit is rejected at once. It cannot wait, because the HTTP server keeps
+/// reading a paused request until its own queue is full.
+public final class UploadLimiter {
+  /// Shared by all gateway instances; uses a quarter of the heap.
+  public static final UploadLimiter SHARED =
+      new UploadLimiter(Runtime.getRuntime().maxMemory() / 4);
+
+  /// The most that the server's queue and the gateway's buffer hold of a streamed body.
+  private static final long MAX_BUFFERED_BYTES = 3L << 20;
+
+  private static final long MAX_SMALL_BYTES = 256L << 10;
+
+  /// One eighth of the budget is reserved, so that large uploads cannot starve small ones.
+  private static final int SMALL_RESERVE_DIVISOR = 8;
+
+  private final long budgetBytes;
+  private final AtomicLong usedBytes = new AtomicLong();
+
+  UploadLimiter(long budgetBytes) {
+    this.budgetBytes = budgetBytes;
+  }
+
+  /// Returns how much of the request's body can accumulate while the request is paused. The memory
+  /// must be reserved before the first asynchronous step, such as a credential lookup.
+  public static long bufferedBytes(HttpServerRequest request) {
+    if (request.headers().contains(HttpHeaders.TRANSFER_ENCODING)) {
+      return MAX_BUFFERED_BYTES;
+    }
+    var length = request.getHeader(HttpHeaders.CONTENT_LENGTH);
+    try {
+      return length == null ? 0 : Math.clamp(Long.parseLong(length), 0, MAX_BUFFERED_BYTES);
+    } catch (NumberFormatException e) {
+      return MAX_BUFFERED_BYTES;
+    }
+  }
+
+  /// Reserves memory until the operation has completed.
+  ///
+  /// @return the operation's result, or UNAVAILABLE with the reason SLOW_DOWN if it does not fit
+  public <T> Future<T> run(long costBytes, Supplier<Future<T>> operation) {
+    if (costBytes == 0) {
+      return Future.succeededFuture().compose(_ -> operation.get());
+    }
+    long reservedBytes = costBytes <= MAX_SMALL_BYTES ? 0 : budgetBytes / SMALL_RESERVE_DIVISOR;
+    Future<T> result =
+        usedBytes.addAndGet(costBytes) > budgetBytes - reservedBytes
+            ? Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.UNAVAILABLE,
+                    "The memory budget for uploads is exhausted. Reduce the request rate.",
+                    FailureReason.SLOW_DOWN))
+            : Future.succeededFuture().compose(_ -> operation.get());
+    return result.andThen(_ -> usedBytes.addAndGet(-costBytes));
+  }
+}

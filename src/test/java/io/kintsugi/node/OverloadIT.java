@@ -1,0 +1,148 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Sends a node with a small heap many times more data than it can hold. The node must reject the
+/// excess with 503 and keep running.
+class OverloadIT {
+  private static final String BUCKET = "overload";
+  private static final int CLIENTS = 600;
+  private static final int TIMEOUT_MILLIS = 120_000;
+  private static final byte[] OBJECT = NodeS3Client.randomBytes(1, 8 << 20);
+
+  @TempDir private static Path data;
+  private static RunningNode node;
+  private static NodeS3Client s3;
+
+  @BeforeAll
+  static void start() {
+    node = RunningNode.startWithJvmOption("-Xmx256m", data);
+    s3 = new NodeS3Client(node.s3Url());
+    s3.createBucket(BUCKET);
+    s3.put(BUCKET, "stored", OBJECT);
+  }
+
+  @AfterAll
+  static void stop() {
+    s3.close();
+    node.close();
+  }
+
+  @AfterEach
+  void nodeServesRequestsAfterTheOverload() {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .ignoreExceptions()
+        .untilAsserted(() -> {
+          s3.put(BUCKET, "after", OBJECT);
+          assertThat(s3.get(BUCKET, "after")).isEqualTo(OBJECT);
+        });
+  }
+
+  @Test
+  void excessS3UploadsReceiveSlowDown() throws Exception {
+    var url = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "uploaded");
+    assertThat(concurrently(() -> upload(url))).containsOnly(200, 503);
+  }
+
+  @Test
+  void excessRestUploadsReceiveSlowDown() throws Exception {
+    var url = URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=uploaded");
+    assertThat(concurrently(() -> upload(url))).contains(503).isSubsetOf(200, 201, 503);
+  }
+
+  @Test
+  void excessDownloadsReceiveSlowDownWhileClientsDoNotRead() throws Exception {
+    URI url;
+    try (var presigner = NodeS3Client.presigner(node.s3Url())) {
+      url =
+          presigner
+              .presignGetObject(p ->
+                  p.signatureDuration(Duration.ofMinutes(5))
+                      .getObjectRequest(b -> b.bucket(BUCKET).key("stored")))
+              .url()
+              .toURI();
+    }
+    var sockets = new ArrayList<Socket>();
+    try {
+      for (int i = 0; i < CLIENTS; i++) {
+        sockets.add(sendHead("GET", url, 0));
+      }
+      var statuses = new ArrayList<Integer>();
+      for (var socket : sockets) {
+        statuses.add(readStatus(socket));
+      }
+      assertThat(statuses).containsOnly(200, 503);
+    } finally {
+      for (var socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  private static List<Integer> concurrently(Callable<Integer> request) throws Exception {
+    try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
+      var statuses = new ArrayList<Integer>();
+      for (var result :
+          clients.invokeAll(IntStream.range(0, CLIENTS).mapToObj(_ -> request).toList())) {
+        statuses.add(result.get());
+      }
+      return statuses;
+    }
+  }
+
+  /// Sends the body without waiting for 100 Continue, and reads the response at the same time.
+  private static int upload(URI url) throws IOException {
+    try (var socket = sendHead("PUT", url, OBJECT.length)) {
+      var output = socket.getOutputStream();
+      Thread.ofVirtual().start(() -> sendBody(output));
+      return readStatus(socket);
+    }
+  }
+
+  private static void sendBody(OutputStream output) {
+    try {
+      output.write(OBJECT);
+    } catch (IOException expected) {
+      // The connection is closed once the response has arrived.
+    }
+  }
+
+  private static Socket sendHead(String method, URI url, int contentLength) throws IOException {
+    var socket = new Socket();
+    socket.connect(new InetSocketAddress(url.getHost(), url.getPort()), TIMEOUT_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
+    var target = url.getRawPath() + (url.getRawQuery() == null ? "" : "?" + url.getRawQuery());
+    var head =
+        "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n"
+            .formatted(method, target, url.getAuthority(), contentLength);
+    socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
+    return socket;
+  }
+
+  private static int readStatus(Socket socket) throws IOException {
+    var line = new String(socket.getInputStream().readNBytes(12), StandardCharsets.US_ASCII);
+    assertThat(line).startsWith("HTTP/1.1 ");
+    return Integer.parseInt(line.substring(9));
+  }
+}
