@@ -502,6 +502,7 @@ public final class CatalogVerticle extends VerticleBase {
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     fenceChecked.handle(CatalogMultipartContract.FIND_UPLOAD, uploads::find);
     fenceChecked.handle(CatalogMultipartContract.LIST_PARTS, uploads::listParts);
+    fenceChecked.handle(CatalogMultipartContract.LIST_PART_CHECKSUMS, uploads::listPartChecksums);
     fenceChecked.handle(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
     var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
     // Shard footers alone are not enough to recover a part, and the wait is short relative to its

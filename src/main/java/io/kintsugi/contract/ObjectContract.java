@@ -1,6 +1,8 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.CopyOptions;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.VersionAttributes;
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// The bus API for reading, writing and copying object data.
 ///
 /// The caller verifies signatures and declared checksums, and ends the body stream only if they
-/// match. An aborted stream creates no object.
+/// match. An aborted stream creates no object. The trailer of the stream, if any, is an encoded
+/// `BodyChecksum`, which is stored with the object or part.
 public final class ObjectContract {
   /// Reports foreground load so that background work can yield to clients.
   public static final Topic<LoadReported> LOAD_REPORTED =
@@ -170,11 +173,11 @@ public final class ObjectContract {
   /// A committed part.
   ///
   /// @param sourcePublicId the S3 version id of the copy source, if any
-  public record PartStored(String etag, long sizeBytes, @Nullable String sourcePublicId) {
-    public PartStored(String etag, long sizeBytes) {
-      this(etag, sizeBytes, null);
-    }
-  }
+  public record PartStored(
+      String etag,
+      long sizeBytes,
+      @Nullable ObjectChecksum checksum,
+      @Nullable String sourcePublicId) {}
 
   /// Copies an object by writing its verified data to new segments.
   ///
@@ -193,7 +196,8 @@ public final class ObjectContract {
       WritePrecondition condition,
       @Nullable String requestId,
       Map<String, String> attributes,
-      List<String> inheritedAttributes) {
+      List<String> inheritedAttributes,
+      CopyOptions options) {
     public CopyObject {
       attributes = Map.copyOf(attributes);
       inheritedAttributes = List.copyOf(inheritedAttributes);
@@ -220,7 +224,8 @@ public final class ObjectContract {
           condition,
           requestId,
           Map.of(),
-          List.of());
+          List.of(),
+          CopyOptions.NONE);
     }
 
     /// Returns the metadata of the copy. Its size, ETag and creation time are set by the write.
@@ -228,7 +233,9 @@ public final class ObjectContract {
       var merged =
           new HashMap<>(VersionAttributes.select(source.attributes(), inheritedAttributes));
       merged.putAll(attributes);
-      return (info == null ? source : info).withAttributes(merged);
+      return (info == null ? source : info)
+          .withHeaders(options.targetHeaders(source, info))
+          .withAttributes(merged);
     }
   }
 

@@ -1,18 +1,22 @@
 package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
 import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
@@ -30,6 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class CopyObjectHandler {
   private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 
+  private final RuntimeEnvironment env;
   private final ObjectReaderFactory readers;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
@@ -39,18 +44,21 @@ final class CopyObjectHandler {
   private final Set<String> activeRequestIds = new HashSet<>();
 
   CopyObjectHandler(
-      MessageBus bus,
+      RuntimeEnvironment env,
       ObjectReaderFactory readers,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
       ObjectCommitter committer) {
 
+    this.env = env;
     this.readers = readers;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
     this.committer = committer;
-    bus.subscribe(
-        ObjectContract.COPY_ABANDONED, abandoned -> activeRequestIds.remove(abandoned.requestId()));
+    env.bus()
+        .subscribe(
+            ObjectContract.COPY_ABANDONED,
+            abandoned -> activeRequestIds.remove(abandoned.requestId()));
   }
 
   Future<ObjectStored> copyObject(CopyObject request) {
@@ -107,20 +115,22 @@ final class CopyObjectHandler {
     var info = request.targetInfo(entry.info());
     return jobFactory
         .forObject(request.bucket(), request.key(), entry.info().sizeBytes(), info)
-        .compose(job -> copyObject(job, entry, condition, request.requestId()));
+        .compose(job -> copyObject(job, entry, condition, request));
   }
 
   private Future<ObjectStored> copyObject(
-      WriteJob job, ObjectEntry entry, WritePrecondition condition, @Nullable String requestId) {
+      WriteJob job, ObjectEntry entry, WritePrecondition condition, CopyObject request) {
+    var algorithm = request.options().algorithmToCompute(entry.info());
     var fullRange = new ByteRange.Slice(0, entry.info().sizeBytes());
     return writePipeline.write(
         job,
-        new CopySourceBody<ObjectStored>(entry, fullRange, requestId) {
+        new CopySourceBody<ObjectStored>(entry, fullRange, algorithm, request.requestId()) {
           @Override
           public Future<ObjectStored> commit(
               ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
             return committer
-                .commitObject(job, result, condition, reservation, this::isCallerWaiting)
+                .commitObject(
+                    job, result, checksum(), condition, reservation, this::isCallerWaiting)
                 .map(stored ->
                     new ObjectStored(
                         stored.versionId(), stored.info(), stored.publicId(), entry.publicId()));
@@ -156,16 +166,24 @@ final class CopyObjectHandler {
         .compose(job ->
             writePipeline.write(
                 job,
-                new CopySourceBody<PartStored>(entry, range, request.requestId()) {
+                new CopySourceBody<PartStored>(
+                    entry, range, checksumAlgorithm(job), request.requestId()) {
                   @Override
                   public Future<PartStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
                     return committer
-                        .commitPart(job, result, reservation, this::isCallerWaiting)
+                        .commitPart(job, result, checksum(), reservation, this::isCallerWaiting)
                         .map(part ->
-                            new PartStored(part.etag(), part.sizeBytes(), entry.publicId()));
+                            new PartStored(
+                                part.etag(), part.sizeBytes(), part.checksum(), entry.publicId()));
                   }
                 }));
+  }
+
+  /// A part has the checksum algorithm of its upload.
+  private static @Nullable ChecksumAlgorithm checksumAlgorithm(WriteJob part) {
+    var scheme = ChecksumScheme.fromHeaders(part.attributes().headers());
+    return scheme == null ? null : scheme.algorithm();
   }
 
   private static Future<ObjectEntry> checkPrecondition(
@@ -190,12 +208,22 @@ final class CopyObjectHandler {
   private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
     private final ObjectEntry entry;
     private final ByteRange.Slice range;
+    private final ChecksumCalculator calculator;
     private final @Nullable String requestId;
 
-    CopySourceBody(ObjectEntry entry, ByteRange.Slice range, @Nullable String requestId) {
+    CopySourceBody(
+        ObjectEntry entry,
+        ByteRange.Slice range,
+        @Nullable ChecksumAlgorithm algorithm,
+        @Nullable String requestId) {
       this.entry = entry;
       this.range = range;
       this.requestId = requestId;
+      calculator = new ChecksumCalculator(env, algorithm);
+    }
+
+    @Nullable BodyChecksum checksum() {
+      return calculator.finish();
     }
 
     boolean isCallerWaiting() {
@@ -211,7 +239,10 @@ final class CopyObjectHandler {
     public Future<Void> writeTo(ObjectDataWriter writer) {
       return readers
           .open(entry, range.offset(), range.lengthBytes())
-          .transferTo(bytes -> checkCallerWaiting().compose(_ -> writer.write(bytes)))
+          .transferTo(bytes ->
+              checkCallerWaiting()
+                  .compose(_ -> calculator.update(bytes))
+                  .compose(_ -> writer.write(bytes)))
           .compose(_ -> checkCallerWaiting())
           .onSuccess(_ -> CrashPoint.COPY_READ.hit());
     }

@@ -84,8 +84,7 @@ public final class ObjectVerticle extends VerticleBase {
     load.start();
     var getHandler = new GetObjectHandler(env, readers, limiter, load);
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
-    var copyHandler =
-        new CopyObjectHandler(env.bus(), readers, jobFactory, writePipeline, committer);
+    var copyHandler = new CopyObjectHandler(env, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT, load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART, load.instrument(putHandler::putPart));

@@ -6,6 +6,7 @@ import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -22,6 +23,7 @@ import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Stores objects and parts from streamed request bodies. A body gets no credit until its first
 /// segment is ready for writing.
@@ -71,6 +73,7 @@ final class PutObjectHandler {
                     return committer.commitObject(
                         job,
                         result,
+                        checksum(),
                         request.condition(),
                         reservation,
                         () -> activeBodies.contains(request.body()));
@@ -96,7 +99,11 @@ final class PutObjectHandler {
                   public Future<PartStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
                     return committer.commitPart(
-                        job, result, reservation, () -> activeBodies.contains(request.body()));
+                        job,
+                        result,
+                        checksum(),
+                        reservation,
+                        () -> activeBodies.contains(request.body()));
                   }
                 }))
         .onComplete(_ -> activeBodies.remove(request.body()));
@@ -104,9 +111,15 @@ final class PutObjectHandler {
 
   private abstract class StreamedBody<A> implements WritePipeline.Body<A> {
     private final StreamOffer offer;
+    private @Nullable String trailer;
 
     StreamedBody(StreamOffer offer) {
       this.offer = offer;
+    }
+
+    /// Returns the checksum that the sender verified, once the body has ended.
+    @Nullable BodyChecksum checksum() {
+      return BodyChecksum.decode(trailer);
     }
 
     @Override
@@ -114,7 +127,10 @@ final class PutObjectHandler {
       var body = env.streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
       Promise<Void> ended = Promise.promise();
       body.exceptionHandler(ended::tryFail);
-      body.endHandler(_ -> ended.tryComplete());
+      body.endHandler(_ -> {
+        trailer = body.trailer();
+        ended.tryComplete();
+      });
       body.handler(bytes -> onData(bytes, body, writer, ended));
       return ended.future().onFailure(cause -> body.cancel(KintsugiException.from(cause)));
     }

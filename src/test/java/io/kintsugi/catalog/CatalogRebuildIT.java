@@ -85,8 +85,13 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ChecksumType;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -379,19 +384,27 @@ class CatalogRebuildIT {
         String bucket, String uploadId, String key, int number, long sizeBytes) {
       var segment = catalog.segment(session(), 0, 0, sizeBytes, new ErasureLayout(2, 1));
       return new CommitPart(
-          session(), bucket, key, uploadId, number, sizeBytes, MD5, List.of(segment));
+          session(),
+          bucket,
+          key,
+          uploadId,
+          number,
+          sizeBytes,
+          MD5,
+          List.of(segment),
+          new BodyChecksum(
+              new ObjectChecksum(ChecksumAlgorithm.CRC32, "AAAA" + number + "A=="), sizeBytes));
     }
 
     private void upload(boolean end) {
       var key = key();
+      var scheme = new ChecksumScheme(ChecksumAlgorithm.CRC32, ChecksumType.FULL_OBJECT);
+      var info = CatalogFixture.info(0, "").withHeaders(end ? scheme.toHeaders() : Map.of());
       var id =
           catalog
               .call(
                   CREATE_UPLOAD,
-                  new CreateUpload(
-                      "photos",
-                      key,
-                      CatalogFixture.info(0, "").withAttributes(Map.of("owner", "bob"))))
+                  new CreateUpload("photos", key, info.withAttributes(Map.of("owner", "bob"))))
               .uploadId();
       catalog.call(COMMIT_PART, part("photos", id, key, 1, MIB_5));
       catalog.call(COMMIT_PART, part("photos", id, key, 1, MIB_5));

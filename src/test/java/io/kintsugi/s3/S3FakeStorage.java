@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -148,7 +149,14 @@ public final class S3FakeStorage extends VerticleBase {
     return collect(source, request.sizeBytes())
         .map(bytes ->
             new ObjectContract.PartStored(
-                uploads.put(request.uploadId(), request.number(), bytes), bytes.length));
+                uploads.put(
+                    request.uploadId(),
+                    request.number(),
+                    bytes,
+                    BodyChecksum.decode(source.trailer())),
+                bytes.length,
+                null,
+                null));
   }
 
   private static Future<byte[]> collect(ByteStreamSource source, long sizeBytes) {
@@ -222,8 +230,9 @@ public final class S3FakeStorage extends VerticleBase {
             ? from.bytes()
             : Arrays.copyOfRange(from.bytes(), first.intValue(), last.intValue() + 1);
     return new ObjectContract.PartStored(
-        uploads.put(request.uploadId(), request.number(), bytes),
+        uploads.put(request.uploadId(), request.number(), bytes, null),
         bytes.length,
+        null,
         catalog.publicId(request.sourceBucket(), from));
   }
 

@@ -140,7 +140,7 @@ class S3VersioningTest {
     assertThat(get("k", copied.versionId())).as("an old version is current again").isEqualTo("one");
 
     setVersioning(BucketVersioningStatus.SUSPENDED);
-    assertThat(put("k", "three")).isEqualTo("null");
+    assertThat(put("k", "three")).isNull();
     assertThat(get("k", "null")).isEqualTo("three");
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.testing;
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.checksum.MultipartChecksum;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
@@ -15,8 +16,11 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -27,12 +31,15 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 
 /// The multipart uploads of [InMemoryCatalog]. Confined to the event loop that registered it.
 public final class FakeCatalogUploads {
-  private record StoredPart(String etag, long sizeBytes, Buffer body, Instant created) {
+  private record StoredPart(
+      String etag, long sizeBytes, Buffer body, Instant created, @Nullable BodyChecksum checksum) {
     byte[] bytes() {
       return body.getBytes();
     }
@@ -67,10 +74,21 @@ public final class FakeCatalogUploads {
   }
 
   private Part commitPart(CommitPart request) {
-    var part = new StoredPart(request.etag(), request.sizeBytes(), Buffer.buffer(), Instant.now());
+    var part =
+        new StoredPart(
+            request.etag(),
+            request.sizeBytes(),
+            Buffer.buffer(),
+            Instant.now(),
+            request.checksum());
     find(request.uploadId()).parts().put(request.number(), part);
     committedParts.add(request);
-    return new Part(request.number(), part.sizeBytes(), part.etag(), part.created());
+    return new Part(
+        request.number(),
+        part.sizeBytes(),
+        part.etag(),
+        part.created(),
+        BodyChecksum.checksumOf(part.checksum()));
   }
 
   private Upload create(CreateUpload request) {
@@ -89,11 +107,13 @@ public final class FakeCatalogUploads {
     return open;
   }
 
-  public String put(String id, int number, byte[] bytes) {
+  public String put(String id, int number, byte[] bytes, @Nullable BodyChecksum checksum) {
     var etag = md5(bytes);
     find(id)
         .parts()
-        .put(number, new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now()));
+        .put(
+            number,
+            new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now(), checksum));
     return etag;
   }
 
@@ -103,7 +123,13 @@ public final class FakeCatalogUploads {
     open.parts()
         .tailMap(request.afterNumber(), false)
         .forEach((number, part) ->
-            parts.add(new Part(number, part.sizeBytes(), part.etag(), part.created())));
+            parts.add(
+                new Part(
+                    number,
+                    part.sizeBytes(),
+                    part.etag(),
+                    part.created(),
+                    BodyChecksum.checksumOf(part.checksum()))));
     boolean truncated = parts.size() > request.max();
     return new PartPage(
         open.upload(), truncated ? parts.subList(0, request.max()) : parts, truncated);
@@ -148,12 +174,17 @@ public final class FakeCatalogUploads {
       throw invalid("size");
     }
     var uploadInfo = open.upload().info();
+    var checksum =
+        MultipartChecksum.resolve(
+            request,
+            ChecksumScheme.fromHeaders(uploadInfo.headers()),
+            number -> Objects.requireNonNull(open.parts().get(number)).checksum());
     var info =
         new ObjectInfo(
             totalBytes,
             md5(digests.toByteArray()) + "-" + request.parts().size(),
             uploadInfo.contentType(),
-            uploadInfo.headers(),
+            StoredHeaders.withChecksum(uploadInfo.headers(), checksum),
             uploadInfo.metadata(),
             Instant.now(),
             uploadInfo.attributes());

@@ -10,11 +10,11 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -42,7 +42,12 @@ public sealed interface CommitDecision {
   record Raced() implements CommitDecision {}
 
   /// A version of a key; `etag` is null for a delete marker.
-  record VersionRef(UUID versionId, @Nullable String etag, boolean nullVersion) {}
+  record VersionRef(
+      UUID versionId,
+      @Nullable String etag,
+      boolean nullVersion,
+      long sizeBytes,
+      Instant created) {}
 
   record ExistingVersion(String bucketAndKey, CommitResult committed) {}
 
@@ -80,9 +85,7 @@ public sealed interface CommitDecision {
     var head = state.head();
     if (!isSatisfied(request.condition(), head == null ? null : head.etag())) {
       return new Rejected(
-          KintsugiException.of(
-              FailureCode.PRECONDITION_FAILED,
-              "The precondition on key " + request.key() + " is not met"));
+          WritePrecondition.notMet(request.key(), head != null && head.etag() != null));
     }
     var transition = bucket.versioning().transition(head, state.noncurrentNull());
     return head == null

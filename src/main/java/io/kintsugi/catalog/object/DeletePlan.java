@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -90,8 +91,8 @@ public final class DeletePlan {
         request.versionId() == null
             ? currentVersion(state)
             : findVersion(state, request.versionId());
-    if (!CommitDecision.isSatisfied(request.condition(), target == null ? null : target.etag())) {
-      var code = FailureCode.PRECONDITION_FAILED.name();
+    if (!isSatisfied(request.condition(), target)) {
+      var code = (target == null ? FailureCode.NOT_FOUND : FailureCode.PRECONDITION_FAILED).name();
       boolean existed = target != null && target.etag() != null;
       results.add(new DeletedKey(request.key(), existed, code, request.versionId(), null));
     } else if (request.versionId() == null && bucket.versioning() != VersioningMode.NEVER) {
@@ -99,6 +100,15 @@ public final class DeletePlan {
     } else {
       deleteVersion(request, target);
     }
+  }
+
+  /// A delete marker is not an object, so the size and time conditions do not apply to it.
+  private static boolean isSatisfied(WritePrecondition condition, @Nullable VersionRef target) {
+    if (target == null || target.etag() == null) {
+      return CommitDecision.isSatisfied(condition, null);
+    }
+    return CommitDecision.isSatisfied(condition, target.etag())
+        && condition.matchesSizeAndTime(target.sizeBytes(), target.created());
   }
 
   private @Nullable VersionRef currentVersion(KeyState state) {

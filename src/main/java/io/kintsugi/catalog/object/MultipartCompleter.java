@@ -15,13 +15,17 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.common.checksum.MultipartChecksum;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.contract.model.StoredHeaders;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -40,7 +44,12 @@ import org.jspecify.annotations.Nullable;
 /// new version. No data is copied.
 public final class MultipartCompleter {
   private static final String PARTS =
-      "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
+      "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part WHERE upload_id = $1";
+
+  /// Marks upload `$1` as completed with version `$2`, part list `$3` and part checksums `$4`.
+  public static final String MARK_COMPLETED =
+      "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3, part_checksums = $4"
+          + " WHERE upload_id = $1";
 
   /// Assigns the segments of each part to version `$1` and shifts their ordinals and offsets. First
   /// and later segments are selected separately, because a combined condition would scan the entire
@@ -102,6 +111,11 @@ public final class MultipartCompleter {
         }
       }
       return parts;
+    }
+
+    @Nullable BodyChecksum checksumOf(int number) {
+      var part = storedParts.get(number);
+      return part == null ? null : part.checksum();
     }
   }
 
@@ -168,11 +182,10 @@ public final class MultipartCompleter {
             throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           }
           var row = rows.iterator().next();
+          var info = ObjectRowMapper.toObjectInfo(row);
+          MultipartChecksum.verifyObject(request, ObjectChecksum.fromHeaders(info.headers()));
           return new CommitResult(
-              SqlIds.hex(versionId),
-              row.getLong("seq"),
-              ObjectRowMapper.toObjectInfo(row),
-              ObjectRowMapper.publicId(row));
+              SqlIds.hex(versionId), row.getLong("seq"), info, ObjectRowMapper.publicId(row));
         });
   }
 
@@ -185,7 +198,8 @@ public final class MultipartCompleter {
               row.getUUID("part_id"),
               row.getLong("size_bytes"),
               row.getString("etag"),
-              row.getInteger("segments"));
+              row.getInteger("segments"),
+              BodyChecksum.decode(row.getString("checksum")));
       storedParts.put(part.number(), part);
     }
     return storedParts;
@@ -207,9 +221,7 @@ public final class MultipartCompleter {
         .compose(_ -> {
           var head = toHead(heads.result());
           if (!CommitDecision.isSatisfied(request.condition(), head == null ? null : head.etag())) {
-            throw KintsugiException.of(
-                FailureCode.PRECONDITION_FAILED,
-                "The precondition on key " + request.key() + " is not met");
+            throw WritePrecondition.notMet(request.key(), head != null && head.etag() != null);
           }
           var transition =
               locked.bucket().versioning().transition(head, noncurrentNulls.result().get(key));
@@ -227,13 +239,16 @@ public final class MultipartCompleter {
 
   private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
     var info = MultipartUploadRepository.toUpload(locked.upload()).info();
+    var checksum =
+        MultipartChecksum.resolve(
+            locked.request(), ChecksumScheme.fromHeaders(info.headers()), locked::checksumOf);
     long size = locked.parts().stream().mapToLong(StoredPart::sizeBytes).sum();
     return ObjectRowMapper.truncateToMicros(
         new ObjectInfo(
             size,
             etag,
             info.contentType(),
-            info.headers(),
+            StoredHeaders.withChecksum(info.headers(), checksum),
             info.metadata(),
             env.clock().instant(),
             info.attributes()));
@@ -277,11 +292,13 @@ public final class MultipartCompleter {
         .compose(_ ->
             Database.run(
                 tx,
-                "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3"
-                    + " WHERE upload_id = $1",
+                MARK_COMPLETED,
                 locked.uploadId(),
                 versionId,
-                MultipartPartValidator.formatPartList(locked.request().parts())))
+                MultipartPartValidator.formatPartList(locked.request().parts()),
+                checksumsToKeep(
+                    newVersion.info(),
+                    parts.stream().map(part -> BodyChecksum.encode(part.checksum())))))
         .compose(_ -> collectChanges(locked, transition, newVersion).append(tx))
         .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTING.hit())
         .map(baseSeq ->
@@ -290,6 +307,14 @@ public final class MultipartCompleter {
                 baseSeq + 1,
                 newVersion.info(),
                 locked.bucket().versioning().publicId(versionId, transition.nullVersion())));
+  }
+
+  /// Returns the value of `upload.part_checksums`, which only an object with a checksum has.
+  public static String @Nullable [] checksumsToKeep(
+      ObjectInfo info, Stream<@Nullable String> encoded) {
+    return ObjectChecksum.fromHeaders(info.headers()) == null
+        ? null
+        : encoded.toArray(String[]::new);
   }
 
   private static UnnestParameters partPositions(List<StoredPart> parts) {

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -24,7 +25,13 @@ public final class MultipartPartValidator {
 
   private MultipartPartValidator() {}
 
-  record StoredPart(int number, UUID partId, long sizeBytes, String etag, int segments) {}
+  record StoredPart(
+      int number,
+      UUID partId,
+      long sizeBytes,
+      String etag,
+      int segments,
+      @Nullable BodyChecksum checksum) {}
 
   /// Returns the reason the part list is invalid, or null if it is valid.
   ///

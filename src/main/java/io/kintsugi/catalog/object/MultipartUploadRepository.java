@@ -12,13 +12,16 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListPartChecksums;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartChecksums;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -32,6 +35,7 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 
 /// Stores multipart uploads and their parts until they are completed or aborted.
@@ -48,7 +52,7 @@ public final class MultipartUploadRepository {
           + " WHERE u.upload_id = $1 AND b.name = $2 AND u.key = $3";
 
   private static final String PARTS =
-      "SELECT number, size_bytes, etag, created FROM part"
+      "SELECT number, size_bytes, etag, created, checksum FROM part"
           + " WHERE upload_id = $1 AND number > $2 ORDER BY number LIMIT $3";
 
   private static final String LIST =
@@ -129,6 +133,19 @@ public final class MultipartUploadRepository {
                 .map(rows -> toPartPage(upload, rows, request.max())));
   }
 
+  public Future<PartChecksums> listPartChecksums(ListPartChecksums request) {
+    return db.query(
+            "SELECT c.checksum FROM upload, unnest(part_checksums) WITH ORDINALITY AS c(checksum, n)"
+                + " WHERE version_id = $1 AND c.n > $2 ORDER BY c.n LIMIT $3",
+            SqlIds.uuid(request.versionId()),
+            (long) request.skip(),
+            requireMax(request.max()))
+        .map(rows ->
+            new PartChecksums(
+                SqlRows.map(
+                    rows, row -> Objects.requireNonNull(BodyChecksum.decode(row.getString(0))))));
+  }
+
   private static PartPage toPartPage(Upload upload, RowSet<Row> rows, int max) {
     var parts = SqlRows.map(rows, MultipartUploadRepository::toPart);
     return new PartPage(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
@@ -188,7 +205,8 @@ public final class MultipartUploadRepository {
                               request.number(),
                               request.sizeBytes(),
                               request.etag(),
-                              row.getOffsetDateTime(0).toInstant()));
+                              row.getOffsetDateTime(0).toInstant(),
+                              BodyChecksum.checksumOf(request.checksum())));
                     }
                     var upload = requireOpen(uploads.result(), request.uploadId());
                     requireSession(request, sessions.result());
@@ -260,15 +278,16 @@ public final class MultipartUploadRepository {
       SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
     return Database.run(
             tx,
-            "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments)"
-                + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING"
-                + " RETURNING number, size_bytes, etag, created",
+            "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments, checksum)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING"
+                + " RETURNING number, size_bytes, etag, created, checksum",
             uploadId,
             request.number(),
             partId,
             request.sizeBytes(),
             request.etag(),
-            request.segments().size())
+            request.segments().size(),
+            BodyChecksum.encode(request.checksum()))
         .map(rows -> {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
@@ -403,6 +422,7 @@ public final class MultipartUploadRepository {
         row.getInteger("number"),
         row.getLong("size_bytes"),
         row.getString("etag"),
-        row.getOffsetDateTime("created").toInstant());
+        row.getOffsetDateTime("created").toInstant(),
+        BodyChecksum.checksumOf(BodyChecksum.decode(row.getString("checksum"))));
   }
 }

@@ -23,7 +23,7 @@ public final class ObjectDeleter {
   private static final int MAX_KEYS = 1000;
 
   private static final String FIND_NONCURRENT =
-      "SELECT version_id, key, etag, marker, null_version FROM version"
+      "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
           + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
 
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.

@@ -25,7 +25,10 @@ public final class ObjectListQuery {
 
   private static final String LIST_FLAT =
       """
-      SELECT key, version_id, size_bytes, etag, created, false AS common
+      SELECT key, version_id, size_bytes, etag, created, false AS common,
+             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
+               WHERE v.version_id = object.version_id
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class
         FROM object
        WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
          AND key >= $2 AND (key < $3 OR $3 = '')
@@ -55,7 +58,10 @@ public final class ObjectListQuery {
       )
       SELECT CASE WHEN at = 0 THEN key
                   ELSE left(key, length($5) + at + length($6) - 1) END AS key,
-             version_id, size_bytes, etag, created, at > 0 AS common
+             version_id, size_bytes, etag, created, at > 0 AS common,
+             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
+               WHERE v.version_id = walk.version_id
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class
         FROM walk ORDER BY n
       """;
 
@@ -165,7 +171,8 @@ public final class ObjectListQuery {
                 SqlIds.hex(row.getUUID("version_id")),
                 row.getLong("size_bytes"),
                 row.getString("etag"),
-                row.getOffsetDateTime("created").toInstant()));
+                row.getOffsetDateTime("created").toInstant(),
+                row.getString("storage_class")));
       }
     }
     return new ObjectPage(objects, prefixes, null);

@@ -46,14 +46,17 @@ public final class ObjectRowMapper {
   /// Locks the existing heads of keys `$2` in buckets `$1`, in the given order. The locking
   /// subquery forces one index lookup per key.
   public static final String LOCK_HEADS =
-      "SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version"
+      "SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version,"
+          + " o.size_bytes, o.created"
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
-          + "SELECT h.key, h.version_id, h.etag, h.marker, h.null_version FROM object h"
+          + "SELECT h.key, h.version_id, h.etag, h.marker, h.null_version, h.size_bytes, h.created"
+          + " FROM object h"
           + " WHERE h.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
           + " AND h.key = u.key FOR UPDATE OF h) o";
 
   private static final String FIND_NONCURRENT_NULLS =
-      "SELECT u.bucket AS name, v.key, v.version_id, v.etag, v.marker, v.null_version"
+      "SELECT u.bucket AS name, v.key, v.version_id, v.etag, v.marker, v.null_version,"
+          + " v.size_bytes, v.created"
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
           + "SELECT p.* FROM version p"
           + " WHERE p.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
@@ -111,7 +114,9 @@ public final class ObjectRowMapper {
     return new VersionRef(
         row.getUUID("version_id"),
         row.getBoolean("marker") ? null : row.getString("etag"),
-        row.getBoolean("null_version"));
+        row.getBoolean("null_version"),
+        row.getLong("size_bytes"),
+        row.getOffsetDateTime("created").toInstant());
   }
 
   /// Finds null versions that are not current. The result is stable only under [#LOCK_HEADS].

@@ -52,7 +52,8 @@ public final class VersionListQuery {
           SELECT CASE WHEN w.at = 0 THEN w.key
                       ELSE left(w.key, length($5) + w.at + length($6) - 1) END AS key,
                  w.at > 0 AS common, v.version_id, v.version_id = w.version_id AS latest, v.marker,
-                 v.null_version, v.size_bytes, v.etag, v.created
+                 v.null_version, v.size_bytes, v.etag, v.created,
+                 v.headers ->> 'x-amz-storage-class' AS storage_class
             FROM (SELECT * FROM walk ORDER BY n) w
             LEFT JOIN LATERAL (
               SELECT * FROM version WHERE version_id = w.version_id
@@ -193,6 +194,7 @@ public final class VersionListQuery {
         row.getBoolean("marker"),
         row.getLong("size_bytes"),
         row.getString("etag"),
-        row.getOffsetDateTime("created").toInstant());
+        row.getOffsetDateTime("created").toInstant(),
+        row.getString("storage_class"));
   }
 }

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// Replays the journaled part commits, completion or abort of a multipart upload.
 final class UploadReplayer {
   private static final String PARTS =
-      "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
+      "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part WHERE upload_id = $1";
 
   private static final String DELETE_REPLACED_PART =
       "WITH removed AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
@@ -45,7 +46,8 @@ final class UploadReplayer {
           + " WHERE part_id <> ALL($2::uuid[]))"
           + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
-  private record StoredPart(UUID partId, long sizeBytes, String etag, int segments) {}
+  private record StoredPart(
+      UUID partId, long sizeBytes, String etag, int segments, @Nullable String checksum) {}
 
   private final SqlConnection tx;
   private final Change change;
@@ -71,14 +73,15 @@ final class UploadReplayer {
         .compose(_ ->
             run(
                 "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments,"
-                    + " created) VALUES ($1, $2, $3, $4, $5, $6, $7)",
+                    + " created, checksum) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
                 uploadId,
                 part.number(),
                 partId,
                 part.sizeBytes(),
                 part.etag(),
                 part.segments().size(),
-                at))
+                at,
+                BodyChecksum.encode(part.checksum())))
         .compose(_ -> segments.insert(tx))
         .compose(_ -> times.apply(tx));
   }
@@ -103,7 +106,8 @@ final class UploadReplayer {
                 row.getUUID("part_id"),
                 row.getLong("size_bytes"),
                 row.getString("etag"),
-                row.getInteger("segments"))));
+                row.getInteger("segments"),
+                row.getString("checksum"))));
     var parts = new ArrayList<StoredPart>();
     for (var part : body.parts()) {
       var storedPart = stored.get(SqlIds.uuid(part.partId()));
@@ -154,10 +158,11 @@ final class UploadReplayer {
                 at))
         .compose(_ ->
             run(
-                "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3"
-                    + " WHERE upload_id = $1",
+                MultipartCompleter.MARK_COMPLETED,
                 uploadId,
                 versionId,
-                MultipartPartValidator.formatPartList(partRefs)));
+                MultipartPartValidator.formatPartList(partRefs),
+                MultipartCompleter.checksumsToKeep(
+                    body.info(), parts.stream().map(StoredPart::checksum))));
   }
 }

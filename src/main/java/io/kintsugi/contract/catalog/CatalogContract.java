@@ -242,7 +242,8 @@ public final class CatalogContract {
   /// The result of deleting one key.
   ///
   /// @param existed false if there was nothing to delete, which is not an error
-  /// @param failedCode the name of a failure code, or null on success
+  /// @param failedCode the name of a failure code, or null on success. An unmet condition is
+  ///   PRECONDITION_FAILED, except that `ifMatch` without any version to compare is NOT_FOUND.
   /// @param versionId the version id from the request
   /// @param markerId the delete marker that was added or removed, if any
   public record DeletedKey(
@@ -329,8 +330,21 @@ public final class CatalogContract {
     }
   }
 
+  /// The current version of a key.
+  ///
+  /// @param storageClass null for the default class
   public record ListedObject(
-      String key, String versionId, long sizeBytes, String etag, Instant created) {}
+      String key,
+      String versionId,
+      long sizeBytes,
+      String etag,
+      Instant created,
+      @Nullable String storageClass) {
+    public ListedObject(
+        String key, String versionId, long sizeBytes, String etag, Instant created) {
+      this(key, versionId, sizeBytes, etag, created, null);
+    }
+  }
 
   /// Counts the keys whose current version is not a delete marker.
   public record CountObjects(String bucket) {}
@@ -370,6 +384,7 @@ public final class CatalogContract {
   ///
   /// @param publicId see [ObjectHead]
   /// @param latest whether this is the current version of its key
+  /// @param storageClass null for the default class
   public record ListedVersion(
       String key,
       String publicId,
@@ -377,7 +392,19 @@ public final class CatalogContract {
       boolean deleteMarker,
       long sizeBytes,
       String etag,
-      Instant created) {}
+      Instant created,
+      @Nullable String storageClass) {
+    public ListedVersion(
+        String key,
+        String publicId,
+        boolean latest,
+        boolean deleteMarker,
+        long sizeBytes,
+        String etag,
+        Instant created) {
+      this(key, publicId, latest, deleteMarker, sizeBytes, etag, created, null);
+    }
+  }
 
   /// Reports the remaining redundancy of each bucket. Every version counts as an object.
   public record GetDurability() {}

@@ -1,6 +1,9 @@
 package io.kintsugi.contract.catalog;
 
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ChecksumType;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -31,10 +34,14 @@ public final class CatalogMultipartContract {
   public static final RpcMethod<AbortUpload, EmptyResponse> ABORT_UPLOAD =
       new RpcMethod<>("catalog.call.abort-upload.v1", AbortUpload.class, EmptyResponse.class);
 
+  public static final RpcMethod<ListPartChecksums, PartChecksums> LIST_PART_CHECKSUMS =
+      new RpcMethod<>(
+          "catalog.call.list-part-checksums.v1", ListPartChecksums.class, PartChecksums.class);
+
   /// Starts a multipart upload.
   ///
   /// @param info the content type, headers and metadata of the future object, with size 0 and an
-  ///   empty ETag
+  ///   empty ETag. The headers may include a `ChecksumScheme`.
   public record CreateUpload(String bucket, String key, ObjectInfo info) {}
 
   /// An open multipart upload.
@@ -58,13 +65,43 @@ public final class CatalogMultipartContract {
       int number,
       long sizeBytes,
       String etag,
-      List<Segment> segments) {
+      List<Segment> segments,
+      @Nullable BodyChecksum checksum) {
     public CommitPart {
       segments = List.copyOf(segments);
     }
+
+    public CommitPart(
+        String sessionId,
+        String bucket,
+        String key,
+        String uploadId,
+        int number,
+        long sizeBytes,
+        String etag,
+        List<Segment> segments) {
+      this(sessionId, bucket, key, uploadId, number, sizeBytes, etag, segments, null);
+    }
   }
 
-  public record Part(int number, long sizeBytes, String etag, Instant created) {}
+  public record Part(
+      int number,
+      long sizeBytes,
+      String etag,
+      Instant created,
+      @Nullable ObjectChecksum checksum) {}
+
+  /// Lists the checksums of the parts of a completed object, in the order of the parts.
+  ///
+  /// @param skip the number of leading parts to omit
+  public record ListPartChecksums(String versionId, int skip, int max) {}
+
+  /// Empty unless the version is a multipart object with a checksum.
+  public record PartChecksums(List<BodyChecksum> checksums) {
+    public PartChecksums {
+      checksums = List.copyOf(checksums);
+    }
+  }
 
   public record ListParts(String bucket, String key, String uploadId, int afterNumber, int max) {}
 
@@ -85,17 +122,21 @@ public final class CatalogMultipartContract {
 
   /// Completes an upload. Idempotent for the same upload id and parts. Fails with
   /// PRECONDITION_FAILED, or with INVALID_REQUEST where `what` is `invalid-part`,
-  /// `invalid-part-order`, `size` or `entity-too-small` (a part other than the last is under 5
-  /// MiB).
+  /// `invalid-part-order`, `size`, `checksum-mismatch` or `entity-too-small` (a part other than the
+  /// last is under 5 MiB). The upload stays open after a failure.
   ///
   /// @param sizeBytes the expected total size, or null if the client sent none
+  /// @param checksum the expected checksum of the object, or null
+  /// @param checksumType the expected type of that checksum, or null
   public record CompleteUpload(
       String bucket,
       String key,
       String uploadId,
       List<PartRef> parts,
       WritePrecondition condition,
-      @Nullable Long sizeBytes) {
+      @Nullable Long sizeBytes,
+      @Nullable ObjectChecksum checksum,
+      @Nullable ChecksumType checksumType) {
     public CompleteUpload {
       parts = List.copyOf(parts);
     }
@@ -106,12 +147,16 @@ public final class CatalogMultipartContract {
         String uploadId,
         List<PartRef> parts,
         WritePrecondition condition) {
-      this(bucket, key, uploadId, parts, condition, null);
+      this(bucket, key, uploadId, parts, condition, null, null, null);
     }
   }
 
   /// A part listed in a completion request. The ETag is unquoted.
-  public record PartRef(int number, String etag) {}
+  public record PartRef(int number, String etag, @Nullable ObjectChecksum checksum) {
+    public PartRef(int number, String etag) {
+      this(number, etag, null);
+    }
+  }
 
   public record AbortUpload(String bucket, String key, String uploadId) {}
 

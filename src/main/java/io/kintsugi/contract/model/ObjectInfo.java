@@ -40,6 +40,10 @@ public record ObjectInfo(
     this(sizeBytes, etag, contentType, headers, metadata, created, Map.of());
   }
 
+  public ObjectInfo withHeaders(Map<String, String> newHeaders) {
+    return new ObjectInfo(sizeBytes, etag, contentType, newHeaders, metadata, created, attributes);
+  }
+
   public ObjectInfo withAttributes(Map<String, String> newAttributes) {
     return new ObjectInfo(sizeBytes, etag, contentType, headers, metadata, created, newAttributes);
   }

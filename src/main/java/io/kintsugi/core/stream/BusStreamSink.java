@@ -18,6 +18,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>();
   private long creditBytes;
   private long nextSequence;
+  private Buffer trailer = StreamFrame.NO_DATA;
   private boolean ending;
   private boolean endSent;
   private @Nullable Handler<Void> drainHandler;
@@ -95,7 +96,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     if (ending && !endSent && !isEnded() && queue.isEmpty() && hasPeer()) {
       endSent = true;
       recordProgress();
-      sendFrame(StreamFrame.Kind.END, nextSequence++);
+      sendFrame(StreamFrame.Kind.END, nextSequence++, trailer);
     }
   }
 
@@ -130,6 +131,14 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     ending = true;
     sendEnd();
     return done.future();
+  }
+
+  @Override
+  public Future<Void> endWithTrailer(@Nullable String text) {
+    if (text != null && !ending) {
+      trailer = Buffer.buffer(text);
+    }
+    return end();
   }
 
   @Override

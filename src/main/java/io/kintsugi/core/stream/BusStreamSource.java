@@ -18,6 +18,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   private long peakBufferedBytes;
   private boolean endArrived;
   private boolean delivering;
+  private @Nullable String trailer;
   private @Nullable Handler<Buffer> handler;
   private @Nullable Handler<Void> endHandler;
   private @Nullable Handler<Throwable> exceptionHandler;
@@ -38,6 +39,11 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   @Override
   public StreamTicket ticket() {
     return new StreamTicket(multiplexer.address(), streamId, windowBytes);
+  }
+
+  @Override
+  public @Nullable String trailer() {
+    return trailer;
   }
 
   public long peakBufferedBytes() {
@@ -66,6 +72,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
         if (checkSequence(frame)) {
           recordProgress();
           endArrived = true;
+          trailer = frame.data().length() == 0 ? null : frame.data().toString();
           deliver();
         }
       }

@@ -4,6 +4,7 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.WriteStream;
+import org.jspecify.annotations.Nullable;
 
 /// The sending end of a byte stream with credit-based flow control.
 ///
@@ -17,6 +18,9 @@ import io.vertx.core.streams.WriteStream;
 public interface ByteStreamSink extends WriteStream<Buffer> {
   /// Returns the handle to include in a request so that its handler can accept this stream.
   StreamOffer offer();
+
+  /// Ends the stream with a short text that is known only after the data, such as a checksum.
+  Future<Void> endWithTrailer(@Nullable String trailer);
 
   /// Fails both ends of the stream. Has no effect after the stream has ended.
   void abort(KintsugiException failure);

@@ -3,6 +3,7 @@ package io.kintsugi.core.stream;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.ReadStream;
+import org.jspecify.annotations.Nullable;
 
 /// The receiving end of a byte stream with credit-based flow control.
 ///
@@ -15,6 +16,10 @@ import io.vertx.core.streams.ReadStream;
 public interface ByteStreamSource extends ReadStream<Buffer> {
   /// Returns the handle to include in a request so that its handler can connect to this stream.
   StreamTicket ticket();
+
+  /// Returns the text that the sender ended the stream with, or null if it sent none. Call it only
+  /// after the end.
+  @Nullable String trailer();
 
   /// Stops the sender without calling the current handlers again. Has no effect after the stream
   /// has ended.

@@ -16,7 +16,8 @@ import io.vertx.core.tracing.TracingPolicy;
 /// @param number a gapless sequence number from 0 for DATA and END, credit in bytes for ACCEPT and
 ///   CREDIT, otherwise 0
 /// @param from the sending endpoint, so that frames for unknown streams can be rejected
-/// @param data the payload for DATA, a JSON failure for ERROR and CANCEL, otherwise empty
+/// @param data the payload for DATA, the trailer for END, a JSON failure for ERROR and CANCEL,
+///   otherwise empty
 public record StreamFrame(Kind kind, long streamId, long number, Address from, Buffer data) {
   public enum Kind {
     /// Receiver to sender: accepts an offer.

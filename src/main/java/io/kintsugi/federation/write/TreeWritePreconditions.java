@@ -48,13 +48,13 @@ final class TreeWritePreconditions {
     }
   }
 
-  /// Evaluates If-Match and If-None-Match. Throws PRECONDITION_FAILED if they do not hold, or
+  /// Evaluates the conditions of a write. Throws PRECONDITION_FAILED if they do not hold, or
   /// UNAVAILABLE if the key's state cannot be determined.
   static void requireCondition(
       WritePrecondition condition, Tree tree, String key, FileLocator.ReplicaSet replicaSet) {
     var ifMatch = condition.ifMatch();
     var ifNoneMatch = condition.ifNoneMatch();
-    if (ifMatch == null && ifNoneMatch == null) {
+    if (condition.equals(WritePrecondition.NONE)) {
       return;
     }
     var overlay = replicaSet.overlay();
@@ -63,19 +63,19 @@ final class TreeWritePreconditions {
       throw FileLocator.originsUnavailable(
           tree, "Cannot determine whether " + key + " exists", replicaSet.unreachable());
     }
-    var etag =
-        visible.versions().isEmpty()
-            ? null
-            : visible.versions().getFirst().toEntry(key, null).etag();
+    var entry =
+        visible.versions().isEmpty() ? null : visible.versions().getFirst().toEntry(key, null);
+    var etag = entry == null ? null : entry.etag();
     boolean satisfied =
         (ifMatch == null || (etag != null && (ifMatch.equals("*") || ifMatch.equals(etag))))
             && (ifNoneMatch == null
                 || etag == null
-                || !(ifNoneMatch.equals("*") || ifNoneMatch.equals(etag)));
+                || !(ifNoneMatch.equals("*") || ifNoneMatch.equals(etag)))
+            && (entry == null
+                || condition.matchesSizeAndTime(
+                    entry.fingerprint().sizeBytes(), entry.fingerprint().modified()));
     if (!satisfied) {
-      throw KintsugiException.of(
-          FailureCode.PRECONDITION_FAILED,
-          key + (etag == null ? " does not exist" : " exists, with ETag " + etag));
+      throw WritePrecondition.notMet(key, entry != null);
     }
   }
 

@@ -10,8 +10,10 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -25,6 +27,7 @@ import io.vertx.core.Future;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,9 +47,13 @@ public final class ObjectCommitter {
     this.sessions = sessions;
   }
 
+  /// Commits an object.
+  ///
+  /// @param checksum a checksum that was not known when the write started, or null
   public Future<ObjectStored> commitObject(
       WriteJob job,
       ObjectDataWriter.WriteResult result,
+      @Nullable BodyChecksum checksum,
       WritePrecondition condition,
       WriteSession.Reservation reservation,
       BooleanSupplier callerWaiting) {
@@ -55,7 +62,9 @@ public final class ObjectCommitter {
             job.sizeBytes(),
             result.etag(),
             job.attributes().contentType(),
-            job.attributes().headers(),
+            checksum == null
+                ? job.attributes().headers()
+                : StoredHeaders.withChecksum(job.attributes().headers(), checksum.checksum()),
             job.attributes().metadata(),
             job.created());
     var request =
@@ -80,6 +89,7 @@ public final class ObjectCommitter {
   public Future<PartStored> commitPart(
       WriteJob job,
       ObjectDataWriter.WriteResult result,
+      @Nullable BodyChecksum checksum,
       WriteSession.Reservation reservation,
       BooleanSupplier callerWaiting) {
     var upload = Objects.requireNonNull(job.upload(), "A part commit requires an upload");
@@ -92,7 +102,8 @@ public final class ObjectCommitter {
             upload.part(),
             job.sizeBytes(),
             result.etag(),
-            result.segments());
+            result.segments(),
+            checksum);
     return commitWithRetry(
             job,
             reservation,
@@ -101,7 +112,7 @@ public final class ObjectCommitter {
                 env.bus()
                     .request(CatalogMultipartContract.COMMIT_PART, request, requestTimeoutMillis()))
         .onSuccess(_ -> notifyHealerIfDegraded(result))
-        .map(part -> new PartStored(part.etag(), part.sizeBytes()));
+        .map(part -> new PartStored(part.etag(), part.sizeBytes(), part.checksum(), null));
   }
 
   /// Commits are idempotent by write id, so they are retried until the outcome is known. After the

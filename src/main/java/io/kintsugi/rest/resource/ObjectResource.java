@@ -186,8 +186,10 @@ public final class ObjectResource {
           var outcome = result.keys().getFirst();
           var code = outcome.failedCode();
           if (code != null) {
+            // Unlike S3, HTTP treats If-Match on a missing resource as a failed precondition.
+            var failure = FailureCode.valueOf(code);
             throw KintsugiException.of(
-                FailureCode.valueOf(code),
+                failure == FailureCode.NOT_FOUND ? FailureCode.PRECONDITION_FAILED : failure,
                 "Cannot delete " + key + ": it does not match the condition of the request");
           }
           return RestResponse.data(JsonObject.of("key", key, "deleted", outcome.existed()));

@@ -1,7 +1,12 @@
 package io.kintsugi.s3.federation;
 
+import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -15,6 +20,7 @@ import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.RangeHeader;
@@ -33,7 +39,13 @@ import org.jspecify.annotations.Nullable;
 public final class TreeCopyHandlers {
   private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
 
-  private record CopyResult(String etag, Instant modified) {}
+  private record CopyResult(String etag, Instant modified, @Nullable ObjectChecksum checksum) {
+    XmlWriter toXml(String root) {
+      return XmlWriter.document(root)
+          .put("LastModified", modified)
+          .put("ETag", ObjectHeaders.quote(etag));
+    }
+  }
 
   private final RuntimeEnvironment env;
   private final FederatedBucketCache federatedBuckets;
@@ -63,6 +75,7 @@ public final class TreeCopyHandlers {
           "This copy request is illegal because it is trying to copy an object to itself.");
     }
     var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
+    var options = ObjectHeaders.parseCopyOptions(head);
     var copied =
         selfCopy
             ? copyOntoItself(context, copy)
@@ -70,13 +83,12 @@ public final class TreeCopyHandlers {
                 context,
                 source,
                 ByteRange.ALL,
+                options::algorithmToCompute,
                 (opened, sink) -> writeTarget(context, copy, info, opened, sink));
     return keepAlive.respond(
         context.exchange(),
         copied.map(result ->
-            XmlWriter.document("CopyObjectResult")
-                .put("LastModified", result.modified())
-                .put("ETag", ObjectHeaders.quote(result.etag()))));
+            ChecksumHeaders.writeObject(result.toXml("CopyObjectResult"), result.checksum())));
   }
 
   /// A self-copy would only change metadata, which files do not have, so nothing is written.
@@ -86,7 +98,7 @@ public final class TreeCopyHandlers {
         .head(
             context.exchange(),
             new S3Operation.GetObject(copy.bucket(), copy.key(), null, null, true))
-        .map(found -> new CopyResult(found.info().etag(), found.info().created()));
+        .map(found -> new CopyResult(found.info().etag(), found.info().created(), null));
   }
 
   private Future<CopyResult> writeTarget(
@@ -100,7 +112,7 @@ public final class TreeCopyHandlers {
       return writeHandlers
           .send(sink, copy.bucket(), copy.key(), opened.lengthBytes(), condition)
           .map(stored ->
-              new CopyResult(stored.entry().etag(), stored.entry().fingerprint().modified()));
+              new CopyResult(stored.entry().etag(), stored.entry().fingerprint().modified(), null));
     }
     var targetInfo = info == null ? opened.info() : info;
     return env.bus()
@@ -112,13 +124,16 @@ public final class TreeCopyHandlers {
                 copy.key(),
                 opened.lengthBytes(),
                 targetInfo.contentType(),
-                targetInfo.headers(),
+                ObjectHeaders.parseCopyOptions(context.head()).targetHeaders(opened.info(), info),
                 targetInfo.metadata(),
                 condition,
                 sink.offer()))
         .map(stored -> {
-          context.exchange().addResponseHeader(PutHandlers.VERSION_ID_HEADER, stored.publicId());
-          return new CopyResult(stored.info().etag(), stored.info().created());
+          PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
+          return new CopyResult(
+              stored.info().etag(),
+              stored.info().created(),
+              ObjectChecksum.fromHeaders(stored.info().headers()));
         });
   }
 
@@ -128,36 +143,50 @@ public final class TreeCopyHandlers {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
     var range = RangeHeader.parseCopyRange(head);
-    Future<CopyResult> copied =
-        transfer(
-            context,
-            copy.source(),
-            range,
-            (opened, sink) ->
-                env.bus()
-                    .requestWithBody(
-                        sink,
-                        ObjectContract.PUT_PART,
-                        new ObjectContract.PutPart(
-                            bucket,
-                            key,
-                            copy.uploadId(),
-                            copy.number(),
-                            opened.lengthBytes(),
-                            sink.offer()))
-                    .map(stored -> new CopyResult(stored.etag(), env.clock().instant())));
+    var copied =
+        env.bus()
+            .request(
+                CatalogMultipartContract.FIND_UPLOAD,
+                new CatalogMultipartContract.FindUpload(bucket, key, copy.uploadId()))
+            .compose(upload -> {
+              var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
+              return transfer(
+                  context,
+                  copy.source(),
+                  range,
+                  _ -> scheme == null ? null : scheme.algorithm(),
+                  (opened, sink) -> writePart(upload, copy.number(), opened, sink));
+            });
     return keepAlive.respond(
         context.exchange(),
         copied.map(result ->
-            XmlWriter.document("CopyPartResult")
-                .put("LastModified", result.modified())
-                .put("ETag", ObjectHeaders.quote(result.etag()))));
+            ChecksumHeaders.writePart(result.toXml("CopyPartResult"), result.checksum())));
+  }
+
+  private Future<CopyResult> writePart(
+      CatalogMultipartContract.Upload upload,
+      int number,
+      ObjectContract.ObjectOpened opened,
+      ByteStreamSink sink) {
+    return env.bus()
+        .requestWithBody(
+            sink,
+            ObjectContract.PUT_PART,
+            new ObjectContract.PutPart(
+                upload.bucket(),
+                upload.key(),
+                upload.uploadId(),
+                number,
+                opened.lengthBytes(),
+                sink.offer()))
+        .map(stored -> new CopyResult(stored.etag(), env.clock().instant(), stored.checksum()));
   }
 
   private Future<CopyResult> transfer(
       S3RequestContext context,
       CopySource source,
       ByteRange range,
+      Function<ObjectInfo, @Nullable ChecksumAlgorithm> algorithmForSource,
       BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
     var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     stream.pause();
@@ -180,6 +209,7 @@ public final class TreeCopyHandlers {
           range.requireWithin(opened.info().sizeBytes());
           return pipe(
               stream,
+              algorithmForSource.apply(opened.info()),
               sink -> {
                 var copied = store.apply(opened, sink);
                 var abandoned = new ObjectContract.PutAbandoned(sink.offer());
@@ -200,13 +230,15 @@ public final class TreeCopyHandlers {
   }
 
   /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
-  <T> Future<T> pipe(ByteStreamSource from, Function<ByteStreamSink, Future<T>> store) {
+  ///
+  /// @param algorithm the checksum to compute and store, or null
+  <T> Future<T> pipe(
+      ByteStreamSource from,
+      @Nullable ChecksumAlgorithm algorithm,
+      Function<ByteStreamSink, Future<T>> store) {
     var sink = env.streams().offer();
     var stored = store.apply(sink);
-    from.pipe()
-        .endOnFailure(false)
-        .to(sink)
-        .onFailure(cause -> sink.abort(KintsugiException.from(cause)));
+    new ChecksumCalculator(env, algorithm).pipe(from, sink);
     return stored;
   }
 }

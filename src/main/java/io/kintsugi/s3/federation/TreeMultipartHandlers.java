@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -73,7 +74,7 @@ public final class TreeMultipartHandlers {
   Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
     ObjectHeaders.rejectUnsupported(context.head());
     TreeWriteHandlers.flagDiscardedMetadata(context);
-    var info = ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant());
+    var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
     var request =
         new CatalogMultipartContract.CreateUpload(
             STAGING_BUCKET, stagingKey(create.bucket(), create.key()), info);
@@ -85,10 +86,7 @@ public final class TreeMultipartHandlers {
                     .compose(
                         _ -> env.bus().request(CatalogMultipartContract.CREATE_UPLOAD, request))
                 : Future.failedFuture(cause))
-        .onSuccess(upload ->
-            context
-                .exchange()
-                .respond(200, MultipartHandlers.initiateResult(create, upload.uploadId())))
+        .onSuccess(upload -> MultipartHandlers.respondCreated(context, create, upload))
         .mapEmpty();
   }
 
@@ -131,24 +129,23 @@ public final class TreeMultipartHandlers {
     var condition = ReadPreconditions.parseWriteCondition(context.head());
     var stagingKey = stagingKey(complete.bucket(), complete.key());
     return multipartHandlers
-        .readPartList(context)
-        .compose(parts -> {
+        .readCompletion(
+            context,
+            new S3Operation.CompleteUpload(STAGING_BUCKET, stagingKey, complete.uploadId()),
+            WritePrecondition.NONE)
+        .compose(request -> {
           var response =
               env.bus()
-                  .request(
-                      CatalogMultipartContract.COMPLETE_UPLOAD,
-                      new CatalogMultipartContract.CompleteUpload(
-                          STAGING_BUCKET,
-                          stagingKey,
-                          complete.uploadId(),
-                          parts,
-                          WritePrecondition.NONE,
-                          MultipartHandlers.declaredObjectSize(context)))
+                  .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .compose(staged ->
                       writeToTree(complete, stagingKey, staged, condition)
-                          .onSuccess(_ -> deleteStaged(stagingKey, staged.info().etag())))
-                  .map(stored ->
-                      MultipartHandlers.completeResult(context, complete, stored.entry().etag()));
+                          .onSuccess(_ -> deleteStaged(stagingKey, staged.info().etag()))
+                          .map(stored ->
+                              MultipartHandlers.completeResult(
+                                  context,
+                                  complete,
+                                  stored.entry().etag(),
+                                  ObjectChecksum.fromHeaders(staged.info().headers()))));
           return keepAlive.respond(context.exchange(), response);
         });
   }
@@ -177,6 +174,7 @@ public final class TreeMultipartHandlers {
           }
           return copyHandlers.pipe(
               stream,
+              null,
               sink ->
                   writeHandlers.send(
                       sink, complete.bucket(), complete.key(), opened.lengthBytes(), condition));

@@ -10,6 +10,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.BucketListQuery;
 import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -20,6 +21,7 @@ import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
 import java.util.EnumMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Handles creating, listing and deleting buckets, and queries for their configuration.
 public final class BucketHandlers {
@@ -38,6 +40,7 @@ public final class BucketHandlers {
   }
 
   public Future<Void> list(S3RequestContext context) {
+    var query = BucketListQuery.parse(context.head());
     return federatedBuckets
         .load()
         .compose(
@@ -45,7 +48,7 @@ public final class BucketHandlers {
         .onSuccess(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
           ListResponseWriter.writeOwner(xml, "Owner");
-          xml.open("Buckets");
+
           var creationTimes = federatedBuckets.creationTimes();
           for (var bucket : response.buckets()) {
             // Hide internal buckets. Their names start with a dot, which is invalid in S3.
@@ -57,9 +60,7 @@ public final class BucketHandlers {
           creationTimes
               .keySet()
               .removeIf(name -> !AccessPolicy.allows(principal, GrantLevel.READ, name));
-          creationTimes.forEach((name, created) ->
-              xml.open("Bucket").put("Name", name).put("CreationDate", created).close());
-          context.exchange().respond(200, xml);
+          context.exchange().respond(200, query.write(xml, creationTimes, region));
         })
         .mapEmpty();
   }
@@ -75,7 +76,7 @@ public final class BucketHandlers {
                         create.bucket(),
                         null,
                         null,
-                        XmlRequestParser.parseLocation(document),
+                        parseLocation(document),
                         initialDocuments(context))))
         .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
@@ -88,6 +89,20 @@ public final class BucketHandlers {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
     }
     return documents;
+  }
+
+  private @Nullable String parseLocation(byte[] document) {
+    var location = XmlRequestParser.parseLocation(document);
+    if (location != null && !location.equals(region)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.ILLEGAL_LOCATION_CONSTRAINT,
+          "The "
+              + location
+              + " location constraint is incompatible with the region "
+              + region
+              + " of this endpoint.");
+    }
+    return location;
   }
 
   /// Tells a writer that the bucket exists instead of denying it, because clients such as rclone

@@ -2,7 +2,10 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.CopyOptions;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -12,6 +15,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.RangeHeader;
@@ -47,7 +51,7 @@ public final class CopyHandlers {
         source.versionId() == null
             && source.bucket().equals(copy.bucket())
             && source.key().equals(copy.key());
-    if (!replacesMetadata && selfCopy) {
+    if (!replacesMetadata && selfCopy && !changesSettings(head)) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
           "This copy request is illegal because it is trying to copy an object to itself without"
@@ -60,14 +64,22 @@ public final class CopyHandlers {
             .compose(condition -> requestCopy(context, copy, condition, info))
             .map(stored -> {
               var exchange = context.exchange();
-              exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, stored.publicId());
+              PutHandlers.addVersionHeader(exchange, stored.publicId());
               exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
-              return XmlWriter.document("CopyObjectResult")
-                  .put("LastModified", stored.info().created())
-                  .put("ETag", ObjectHeaders.quote(stored.info().etag()));
+              var xml =
+                  XmlWriter.document("CopyObjectResult")
+                      .put("LastModified", stored.info().created())
+                      .put("ETag", ObjectHeaders.quote(stored.info().etag()));
+              return ChecksumHeaders.writeObject(
+                  xml, ObjectChecksum.fromHeaders(stored.info().headers()));
             })
             .recover(CopyHandlers::translateDeleteMarker);
     return keepAlive.respond(context.exchange(), response);
+  }
+
+  private static boolean changesSettings(S3RequestHead head) {
+    return head.header(StoredHeaders.STORAGE_CLASS) != null
+        || !ObjectHeaders.parseCopyOptions(head).equals(CopyOptions.NONE);
   }
 
   private Future<ObjectContract.ObjectStored> requestCopy(
@@ -90,7 +102,8 @@ public final class CopyHandlers {
             ReadPreconditions.parseWriteCondition(context.head()),
             context.exchange().id(),
             NewVersionAttributes.of(context),
-            List.of()));
+            List.of(),
+            ObjectHeaders.parseCopyOptions(context.head())));
   }
 
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
@@ -117,9 +130,11 @@ public final class CopyHandlers {
                         context.exchange().id())))
             .map(stored -> {
               context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
-              return XmlWriter.document("CopyPartResult")
-                  .put("LastModified", env.clock().instant())
-                  .put("ETag", ObjectHeaders.quote(stored.etag()));
+              var xml =
+                  XmlWriter.document("CopyPartResult")
+                      .put("LastModified", env.clock().instant())
+                      .put("ETag", ObjectHeaders.quote(stored.etag()));
+              return ChecksumHeaders.writePart(xml, stored.checksum());
             })
             .recover(CopyHandlers::translateDeleteMarker);
     return keepAlive.respond(context.exchange(), response);

@@ -8,8 +8,8 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.DeletePreconditions;
 import io.kintsugi.s3.protocol.ObjectHeaders;
-import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
@@ -55,10 +55,7 @@ public final class DeleteHandlers {
     if (head.header("if-none-match") != null) {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED);
     }
-    var match = head.header("if-match");
-    return match == null
-        ? WritePrecondition.NONE
-        : new WritePrecondition(ReadPreconditions.unquote(match), null);
+    return DeletePreconditions.parse(head);
   }
 
   private static void addVersionHeaders(S3Exchange exchange, CatalogContract.DeletedKey outcome) {

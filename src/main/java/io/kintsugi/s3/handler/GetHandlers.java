@@ -2,7 +2,10 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -10,18 +13,17 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.http.ResponseBodyStreamer;
-import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
+import io.kintsugi.s3.protocol.ObjectAttributesQuery;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
-import io.kintsugi.s3.protocol.RunningChecksum;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
-import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,12 +38,12 @@ public final class GetHandlers {
   /// The resolved parameters of a read.
   ///
   /// @param expectedVersionId the version that the range was computed for, or null for any
-  /// @param partCount the object's number of parts, if one part is requested
+  /// @param partHeaders the additional response headers if one part is requested
   private record ReadPlan(
       S3Operation.GetObject get,
       ByteRange range,
       @Nullable String expectedVersionId,
-      @Nullable Integer partCount) {
+      Map<String, String> partHeaders) {
     /// An empty part has no range, but must not be treated as a read of the entire object.
     boolean isEmptyPart() {
       return get.partNumber() != null && !range.hasBounds();
@@ -58,7 +60,10 @@ public final class GetHandlers {
 
   public Future<Void> get(S3RequestContext context, S3Operation.GetObject get) {
     if (get.headOnly()) {
-      return find(context, get).map(object -> sendHeaders(context, get, object)).mapEmpty();
+      return find(context, get)
+          .compose(object ->
+              findPartHeaders(context, get, object)
+                  .map(partHeaders -> sendHeaders(context, get, object, partHeaders)));
     }
     return read(context, get, 1).recover(cause -> onReadFailed(context, get, cause));
   }
@@ -76,46 +81,68 @@ public final class GetHandlers {
           if (result == ReadPreconditions.Result.PROCEED) {
             return Future.failedFuture(cause);
           }
-          respondToUnmetCondition(context.exchange(), result, object.info());
+          respondToUnmetCondition(context, result, object.info());
           return Future.succeededFuture();
         });
   }
 
   public Future<Void> getAttributes(S3RequestContext context, S3Operation.GetObjectAttributes get) {
-    var headRequest =
-        new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
-    return find(context, headRequest)
-        .onSuccess(object -> {
+    var query = ObjectAttributesQuery.parse(context.head());
+    var exchange = context.exchange();
+    return find(
+            context,
+            new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true))
+        .compose(object -> {
           var info = object.info();
-          var xml =
-              XmlWriter.document("GetObjectAttributesResponse")
-                  .put("ETag", info.etag())
-                  .put("StorageClass", "STANDARD")
-                  .put("ObjectSize", info.sizeBytes());
-          writeChecksum(xml, info);
-          if (!object.partSizes().isEmpty()) {
-            xml.open("ObjectParts").put("PartsCount", object.partSizes().size()).close();
-          }
-          var exchange = context.exchange();
-          exchange
-              .response()
-              .putHeader("Last-Modified", HttpHeaderFormat.formatDate(info.created()));
           exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
-          exchange.respond(200, xml);
-        })
-        .mapEmpty();
+          var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
+          if (result != ReadPreconditions.Result.PROCEED) {
+            respondToUnmetCondition(context, result, info);
+            return Future.succeededFuture();
+          }
+          return findPartChecksums(object, query.partNumberMarker(), query.partsToList())
+              .onSuccess(checksums -> {
+                exchange.addResponseHeader(
+                    "Last-Modified", HttpHeaderFormat.formatDate(info.created()));
+                exchange.respond(200, query.toXml(object, checksums));
+              })
+              .mapEmpty();
+        });
   }
 
-  private static void writeChecksum(XmlWriter xml, ObjectInfo info) {
-    info.headers()
-        .forEach((name, checksum) -> {
-          var kind = RunningChecksum.Algorithm.fromHeader(name);
-          if (kind != null) {
-            xml.open("Checksum")
-                .put("Checksum" + kind, checksum)
-                .put("ChecksumType", "FULL_OBJECT")
-                .close();
+  private Future<List<BodyChecksum>> findPartChecksums(
+      CatalogContract.ObjectHead object, int skip, int max) {
+    if (max == 0
+        || skip >= object.partSizes().size()
+        || ObjectChecksum.fromHeaders(object.info().headers()) == null) {
+      return Future.succeededFuture(List.of());
+    }
+    return env.bus()
+        .request(
+            CatalogMultipartContract.LIST_PART_CHECKSUMS,
+            new CatalogMultipartContract.ListPartChecksums(object.versionId(), skip, max))
+        .map(CatalogMultipartContract.PartChecksums::checksums);
+  }
+
+  /// Returns the response headers for a read of one part of a multipart object, otherwise none.
+  private Future<Map<String, String>> findPartHeaders(
+      S3RequestContext context, S3Operation.GetObject get, CatalogContract.ObjectHead object) {
+    var number = get.partNumber();
+    if (number == null || object.partSizes().isEmpty()) {
+      return Future.succeededFuture(Map.of());
+    }
+    var objectChecksum = ObjectChecksum.fromHeaders(object.info().headers());
+    return findPartChecksums(
+            object, number - 1, ChecksumHeaders.isModeEnabled(context.head()) ? 1 : 0)
+        .map(checksums -> {
+          var headers = new LinkedHashMap<String, String>();
+          headers.put("x-amz-mp-parts-count", Integer.toString(object.partSizes().size()));
+          if (objectChecksum != null && !checksums.isEmpty()) {
+            headers.putAll(
+                ChecksumHeaders.forResponse(
+                    checksums.getFirst().checksum(), objectChecksum.type()));
           }
+          return headers;
         });
   }
 
@@ -140,35 +167,46 @@ public final class GetHandlers {
             || (range.hasBounds() && context.head().header("if-range") != null);
     return needsMetadata
         ? find(context, get)
-            .compose(object -> {
-              var plan = planRead(context.head(), get, range, object);
-              return plan.isEmptyPart()
-                  ? Future.succeededFuture(sendHeaders(context, get, object))
-                  : open(context, plan, attempt);
-            })
-        : open(context, new ReadPlan(get, range, null, null), attempt);
+            .compose(object ->
+                findPartHeaders(context, get, object)
+                    .compose(partHeaders -> {
+                      var plan = planRead(context.head(), get, range, object, partHeaders);
+                      return plan.isEmptyPart()
+                          ? Future.succeededFuture(sendHeaders(context, get, object, partHeaders))
+                          : open(context, plan, attempt);
+                    }))
+        : open(context, new ReadPlan(get, range, null, Map.of()), attempt);
   }
 
   private static ReadPlan planRead(
       S3RequestHead head,
       S3Operation.GetObject get,
       ByteRange range,
-      CatalogContract.ObjectHead object) {
+      CatalogContract.ObjectHead object,
+      Map<String, String> partHeaders) {
     var number = get.partNumber();
     if (number != null) {
       var part = partRange(object.partSizes(), object.info().sizeBytes(), number);
-      int partCount = object.partSizes().size();
-      return new ReadPlan(
-          get, part, object.versionId(), partCount == 0 ? null : Integer.valueOf(partCount));
+      return new ReadPlan(get, part, object.versionId(), partHeaders);
     }
     return new ReadPlan(
-        get, matchesIfRange(head, object.info()) ? range : ByteRange.ALL, object.versionId(), null);
+        get,
+        matchesIfRange(head, object.info()) ? range : ByteRange.ALL,
+        object.versionId(),
+        partHeaders);
   }
 
   /// Returns the byte range of a part, which has no bounds if the part is empty.
   private static ByteRange partRange(List<Long> sizes, long sizeBytes, int number) {
     if (number > Math.max(1, sizes.size())) {
-      throw S3GatewayException.of(S3ErrorCode.INVALID_PART_NUMBER);
+      throw new S3GatewayException(
+          S3ErrorCode.INVALID_PART_NUMBER,
+          S3ErrorCode.INVALID_PART_NUMBER.defaultMessage(),
+          Map.of(
+              "PartNumberRequested",
+              Integer.toString(number),
+              "ActualPartCount",
+              Integer.toString(Math.max(1, sizes.size()))));
     }
     long offset = sizes.stream().limit(number - 1L).mapToLong(Long::longValue).sum();
     long length = sizes.isEmpty() ? sizeBytes : sizes.get(number - 1);
@@ -224,14 +262,12 @@ public final class GetHandlers {
     var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
     if (result != ReadPreconditions.Result.PROCEED) {
       source.cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
-      respondToUnmetCondition(exchange, result, opened.info());
+      respondToUnmetCondition(context, result, opened.info());
       return;
     }
     var slice = new ByteRange.Slice(opened.offset(), opened.lengthBytes());
     var headers = responseHeaders(context.head(), opened.info(), plan.range().hasBounds(), slice);
-    if (plan.partCount() != null) {
-      headers.put("x-amz-mp-parts-count", plan.partCount().toString());
-    }
+    headers.putAll(plan.partHeaders());
     if (opened.cachedAt() != null) {
       headers.put("x-kintsugi-served-from", "cache");
       headers.put("x-kintsugi-cached-at", HttpHeaderFormat.formatDate(opened.cachedAt()));
@@ -242,31 +278,39 @@ public final class GetHandlers {
   }
 
   private static Void sendHeaders(
-      S3RequestContext context, S3Operation.GetObject get, CatalogContract.ObjectHead object) {
+      S3RequestContext context,
+      S3Operation.GetObject get,
+      CatalogContract.ObjectHead object,
+      Map<String, String> partHeaders) {
     var exchange = context.exchange();
     var info = object.info();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
     var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
     if (result != ReadPreconditions.Result.PROCEED) {
-      respondToUnmetCondition(exchange, result, info);
+      respondToUnmetCondition(context, result, info);
       return null;
     }
     var plan =
-        planRead(context.head(), get, RangeHeader.parse(context.head().header("range")), object);
+        planRead(
+            context.head(),
+            get,
+            RangeHeader.parse(context.head().header("range")),
+            object,
+            partHeaders);
     var range = plan.range();
     var slice = range.resolve(plan.isEmptyPart() ? 0 : info.sizeBytes());
     var headers = responseHeaders(context.head(), info, range.hasBounds(), slice);
     headers.put("content-length", Long.toString(slice.lengthBytes()));
-    if (plan.partCount() != null) {
-      headers.put("x-amz-mp-parts-count", plan.partCount().toString());
-    }
+    headers.putAll(partHeaders);
     exchange.respond(range.hasBounds() ? 206 : 200, headers);
     return null;
   }
 
   private static Map<String, String> responseHeaders(
       S3RequestHead head, ObjectInfo info, boolean partial, ByteRange.Slice slice) {
-    var headers = new LinkedHashMap<>(ObjectHeaders.forResponse(info, head, !partial));
+    var headers =
+        new LinkedHashMap<>(
+            ObjectHeaders.forResponse(info, head, slice.lengthBytes() == info.sizeBytes()));
     if (partial) {
       long last = slice.offset() + slice.lengthBytes() - 1;
       headers.put("content-range", "bytes " + slice.offset() + "-" + last + "/" + info.sizeBytes());
@@ -275,11 +319,19 @@ public final class GetHandlers {
   }
 
   private static void respondToUnmetCondition(
-      S3Exchange exchange, ReadPreconditions.Result result, ObjectInfo info) {
+      S3RequestContext context, ReadPreconditions.Result result, ObjectInfo info) {
+    var exchange = context.exchange();
     if (result == ReadPreconditions.Result.NOT_MODIFIED) {
-      exchange.respond(304, ObjectHeaders.validators(info));
+      exchange.respond(304, ObjectHeaders.forNotModified(info, context.head()));
     } else {
-      exchange.fail(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
+      var condition =
+          context.head().header("if-match") == null ? "If-Unmodified-Since" : "If-Match";
+      exchange.fail(
+          S3GatewayException.of(
+              S3ErrorCode.PRECONDITION_FAILED,
+              S3ErrorCode.PRECONDITION_FAILED.defaultMessage(),
+              "Condition",
+              condition));
     }
   }
 }

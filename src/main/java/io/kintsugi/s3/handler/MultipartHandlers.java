@@ -1,25 +1,34 @@
 package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ObjectChecksum;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.PayloadSigningMode;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
+import io.kintsugi.s3.protocol.DeletePreconditions;
 import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
-import java.util.List;
+import java.time.Instant;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Handles creating, completing, aborting and listing multipart uploads. [PutHandlers] receives the
 /// part data.
 public final class MultipartHandlers {
+  private static final String IF_INITIATED_HEADER = "x-amz-if-match-initiated-time";
   private static final int MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 
   /// Sorts after every key with the same prefix.
@@ -36,73 +45,118 @@ public final class MultipartHandlers {
   public Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
     ObjectHeaders.rejectUnsupported(context.head());
     var info =
-        ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant())
+        ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant())
             .withAttributes(NewVersionAttributes.of(context));
     return env.bus()
         .request(
             CatalogMultipartContract.CREATE_UPLOAD,
             new CatalogMultipartContract.CreateUpload(create.bucket(), create.key(), info))
-        .onSuccess(
-            upload -> context.exchange().respond(200, initiateResult(create, upload.uploadId())))
+        .onSuccess(upload -> respondCreated(context, create, upload))
         .mapEmpty();
   }
 
-  public static XmlWriter initiateResult(S3Operation.CreateUpload create, String uploadId) {
-    return XmlWriter.document("InitiateMultipartUploadResult")
-        .put("Bucket", create.bucket())
-        .put("Key", create.key())
-        .put("UploadId", uploadId);
+  public static void respondCreated(
+      S3RequestContext context,
+      S3Operation.CreateUpload create,
+      CatalogMultipartContract.Upload upload) {
+    var exchange = context.exchange();
+    var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
+    if (scheme != null) {
+      scheme.toHeaders().forEach(exchange::addResponseHeader);
+    }
+    exchange.respond(
+        200,
+        XmlWriter.document("InitiateMultipartUploadResult")
+            .put("Bucket", create.bucket())
+            .put("Key", create.key())
+            .put("UploadId", upload.uploadId()));
   }
 
   public Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
-    return readPartList(context)
-        .compose(parts -> {
+    return readCompletion(context, complete, ReadPreconditions.parseWriteCondition(context.head()))
+        .compose(request -> {
           var response =
               env.bus()
-                  .request(
-                      CatalogMultipartContract.COMPLETE_UPLOAD,
-                      new CatalogMultipartContract.CompleteUpload(
-                          complete.bucket(),
-                          complete.key(),
-                          complete.uploadId(),
-                          parts,
-                          ReadPreconditions.parseWriteCondition(context.head()),
-                          declaredObjectSize(context)))
+                  .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .map(committed -> {
-                    context
-                        .exchange()
-                        .addResponseHeader(PutHandlers.VERSION_ID_HEADER, committed.publicId());
-                    return completeResult(context, complete, committed.info().etag());
+                    PutHandlers.addVersionHeader(context.exchange(), committed.publicId());
+                    var info = committed.info();
+                    return completeResult(
+                        context, complete, info.etag(), ObjectChecksum.fromHeaders(info.headers()));
                   });
           return keepAlive.respond(context.exchange(), response);
         });
   }
 
-  public static @Nullable Long declaredObjectSize(S3RequestContext context) {
-    return PayloadSigningMode.parseLength(context.head().header("x-amz-mp-object-size"));
-  }
-
-  public Future<List<CatalogMultipartContract.PartRef>> readPartList(S3RequestContext context) {
+  /// Reads the part list and the expected size and checksum of the object.
+  ///
+  /// @param stored where the upload is stored, which may be a staging location
+  public Future<CatalogMultipartContract.CompleteUpload> readCompletion(
+      S3RequestContext context, S3Operation.CompleteUpload stored, WritePrecondition condition) {
+    var head = context.head();
+    var sizeBytes = PayloadSigningMode.parseLength(head.header("x-amz-mp-object-size"));
+    var checksum = ChecksumHeaders.parseObjectChecksum(head);
+    var checksumType = ChecksumHeaders.parseType(head);
     return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, false)
-        .map(XmlRequestParser::parseCompletedParts);
+        .map(document ->
+            new CatalogMultipartContract.CompleteUpload(
+                stored.bucket(),
+                stored.key(),
+                stored.uploadId(),
+                XmlRequestParser.parseCompletedParts(document),
+                condition,
+                sizeBytes,
+                checksum,
+                checksumType));
   }
 
   public static XmlWriter completeResult(
-      S3RequestContext context, S3Operation.CompleteUpload complete, String etag) {
-    return XmlWriter.document("CompleteMultipartUploadResult")
-        .put("Location", context.url())
-        .put("Bucket", complete.bucket())
-        .put("Key", complete.key())
-        .put("ETag", ObjectHeaders.quote(etag));
+      S3RequestContext context,
+      S3Operation.CompleteUpload complete,
+      String etag,
+      @Nullable ObjectChecksum checksum) {
+    var xml =
+        XmlWriter.document("CompleteMultipartUploadResult")
+            .put("Location", context.url())
+            .put("Bucket", complete.bucket())
+            .put("Key", complete.key())
+            .put("ETag", ObjectHeaders.quote(etag));
+    return ChecksumHeaders.writeObject(xml, checksum);
   }
 
   public Future<Void> abort(S3RequestContext context, S3Operation.AbortUpload abort) {
+    var initiated = context.head().header(IF_INITIATED_HEADER);
+    var aborted =
+        initiated == null
+            ? abort(abort)
+            : abortIfInitiatedAt(
+                abort, DeletePreconditions.parseTime(IF_INITIATED_HEADER, initiated));
+    return aborted.onSuccess(_ -> context.exchange().respond(204));
+  }
+
+  private Future<Void> abort(S3Operation.AbortUpload abort) {
     return env.bus()
         .request(
             CatalogMultipartContract.ABORT_UPLOAD,
             new CatalogMultipartContract.AbortUpload(abort.bucket(), abort.key(), abort.uploadId()))
-        .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
+  }
+
+  /// The time of an upload never changes, so the check needs no lock. A missing upload is a
+  /// success.
+  private Future<Void> abortIfInitiatedAt(S3Operation.AbortUpload abort, Instant initiated) {
+    return env.bus()
+        .request(
+            CatalogMultipartContract.FIND_UPLOAD,
+            new CatalogMultipartContract.FindUpload(abort.bucket(), abort.key(), abort.uploadId()))
+        .compose(upload ->
+            upload.created().getEpochSecond() == initiated.getEpochSecond()
+                ? abort(abort)
+                : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)))
+        .recover(cause ->
+            S3GatewayException.from(cause).code() == S3ErrorCode.NO_SUCH_UPLOAD
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
   }
 
   public Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
@@ -130,22 +184,27 @@ public final class MultipartHandlers {
             .put("UploadId", list.uploadId())
             .put("PartNumberMarker", list.afterNumber())
             .put("MaxParts", list.max())
-            .put("IsTruncated", parts.truncated())
+            .put("IsTruncated", parts.truncated() && list.max() > 0)
             .put("EncodingType", list.urlEncoded() ? "url" : null);
-    if (parts.truncated() && !parts.parts().isEmpty()) {
-      xml.put("NextPartNumberMarker", parts.parts().getLast().number());
-    }
+    xml.put(
+        "NextPartNumberMarker",
+        parts.parts().isEmpty() ? list.afterNumber() : parts.parts().getLast().number());
     for (var part : parts.parts()) {
       xml.open("Part")
           .put("PartNumber", part.number())
           .put("LastModified", part.created())
           .put("ETag", ObjectHeaders.quote(part.etag()))
-          .put("Size", part.sizeBytes())
-          .close();
+          .put("Size", part.sizeBytes());
+      ChecksumHeaders.writePart(xml, part.checksum()).close();
     }
     ListResponseWriter.writeOwner(xml, "Initiator");
     ListResponseWriter.writeOwner(xml, "Owner");
-    return xml.put("StorageClass", "STANDARD");
+    return writeSettings(xml, parts.upload().info());
+  }
+
+  private static XmlWriter writeSettings(XmlWriter xml, ObjectInfo info) {
+    xml.put("StorageClass", ObjectHeaders.storageClassOf(info));
+    return ChecksumHeaders.writeScheme(xml, ChecksumScheme.fromHeaders(info.headers()));
   }
 
   public Future<Void> listUploads(S3RequestContext context, S3Operation.ListUploads list) {
@@ -176,7 +235,7 @@ public final class MultipartHandlers {
             .put("Prefix", ListResponseWriter.encodeKey(listOptions.prefix(), encoded))
             .put("Delimiter", ListResponseWriter.encodeKey(listOptions.delimiter(), encoded))
             .put("MaxUploads", listOptions.max())
-            .put("IsTruncated", uploads.truncated())
+            .put("IsTruncated", uploads.truncated() && listOptions.max() > 0)
             .put("EncodingType", encoded ? "url" : null);
     if (uploads.truncated() && !uploads.uploads().isEmpty()) {
       writeNextMarkers(xml, listOptions, uploads.uploads().getLast());
@@ -223,6 +282,6 @@ public final class MultipartHandlers {
         .put("UploadId", upload.uploadId());
     ListResponseWriter.writeOwner(xml, "Initiator");
     ListResponseWriter.writeOwner(xml, "Owner");
-    xml.put("StorageClass", "STANDARD").put("Initiated", upload.created()).close();
+    writeSettings(xml, upload.info()).put("Initiated", upload.created()).close();
   }
 }

@@ -1,14 +1,20 @@
 package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ObjectChecksum;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.s3.http.RequestBodyPump;
-import io.kintsugi.s3.http.RequestBodyVerifier;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -18,6 +24,7 @@ import io.vertx.core.buffer.Buffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// Handles PutObject and UploadPart. The stream to storage ends only after the declared length,
 /// signatures and checksums are verified, so an invalid body never becomes visible.
@@ -59,9 +66,9 @@ public final class PutHandlers {
     long size = context.payloadBytes();
     var attributes = NewVersionAttributes.of(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
-    // Checksum headers can be stored, because the body is verified against them before the commit.
-    var headers = new HashMap<>(info.headers());
-    headers.putAll(RequestBodyVerifier.checksumHeaders(head));
+    // A checksum from a header also reaches the shard footers. It is verified before the commit.
+    var headers =
+        StoredHeaders.withChecksum(info.headers(), ChecksumHeaders.parseBodyChecksum(head));
     return store(
             context,
             size,
@@ -81,17 +88,37 @@ public final class PutHandlers {
                             sink.offer(),
                             attributes))
                     .map(stored -> {
-                      context.exchange().addResponseHeader(VERSION_ID_HEADER, stored.publicId());
+                      addVersionHeader(context.exchange(), stored.publicId());
                       return stored.info().etag();
                     }))
         .mapEmpty();
   }
 
+  /// Reports the id of a new version. S3 omits it while versioning is suspended.
+  public static void addVersionHeader(S3Exchange exchange, @Nullable String publicId) {
+    exchange.addResponseHeader(VERSION_ID_HEADER, "null".equals(publicId) ? null : publicId);
+  }
+
   public Future<Void> uploadPart(S3RequestContext context, S3Operation.UploadPart put) {
     long size = context.payloadBytes();
+    return env.bus()
+        .request(
+            CatalogMultipartContract.FIND_UPLOAD,
+            new CatalogMultipartContract.FindUpload(put.bucket(), put.key(), put.uploadId()))
+        .compose(upload -> uploadPart(context, put, size, upload));
+  }
+
+  private Future<Void> uploadPart(
+      S3RequestContext context,
+      S3Operation.UploadPart put,
+      long size,
+      CatalogMultipartContract.Upload upload) {
+    var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
     return store(
             context,
             size,
+            scheme == null ? null : scheme.algorithm(),
+            ObjectChecksum::toHeaders,
             sink ->
                 env.bus()
                     .requestWithBody(
@@ -115,8 +142,26 @@ public final class PutHandlers {
       S3RequestContext context,
       long sizeBytes,
       Function<ByteStreamSink, Future<String>> sendRequest) {
+    return store(
+        context,
+        sizeBytes,
+        ChecksumHeaders.parseAlgorithm(context.head()),
+        ChecksumHeaders::forObject,
+        sendRequest);
+  }
+
+  /// @param algorithm the checksum that the body must get, or null for whichever the client sends
+  private Future<Void> store(
+      S3RequestContext context,
+      long sizeBytes,
+      @Nullable ChecksumAlgorithm algorithm,
+      Function<ObjectChecksum, Map<String, String>> toResponseHeaders,
+      Function<ByteStreamSink, Future<String>> sendRequest) {
     var exchange = context.exchange();
     var verifier = context.newVerifier(sizeBytes, true);
+    if (algorithm != null) {
+      verifier.requireChecksum(algorithm);
+    }
     var sink = env.streams().offer();
     var pump = new RequestBodyPump(env, exchange, verifier, new SinkTarget(sink));
     exchange.onDisconnect(() -> {
@@ -131,10 +176,19 @@ public final class PutHandlers {
       }
     });
     var body = pump.run();
-    body.onSuccess(_ -> sink.end()).onFailure(cause -> sink.abort(toAbortReason(cause)));
+    body.onSuccess(verified -> sink.endWithTrailer(toTrailer(verified, sizeBytes)))
+        .onFailure(cause -> sink.abort(toAbortReason(cause)));
     // Report a body failure first, because the storage failure is only its consequence.
-    return body.compose(checksumHeaders ->
-        stored.onSuccess(etag -> respond(exchange, etag, checksumHeaders)).mapEmpty());
+    return body.compose(verified -> {
+      var checksum = ObjectChecksum.fromHeaders(verified);
+      var headers = checksum == null ? verified : toResponseHeaders.apply(checksum);
+      return stored.onSuccess(etag -> respond(exchange, etag, headers)).mapEmpty();
+    });
+  }
+
+  private static @Nullable String toTrailer(Map<String, String> checksumHeaders, long sizeBytes) {
+    var checksum = ObjectChecksum.fromHeaders(checksumHeaders);
+    return checksum == null ? null : BodyChecksum.encode(new BodyChecksum(checksum, sizeBytes));
   }
 
   /// Cancels the write even after the body has ended, when aborting the stream has no effect.

@@ -1,35 +1,37 @@
 package io.kintsugi.s3.http;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.checksum.RunningChecksum;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.auth.ChunkSigner;
 import io.kintsugi.s3.auth.PayloadSigningMode;
-import io.kintsugi.s3.protocol.RunningChecksum;
+import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Base64;
-import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Verifies a streamed body against its declared length, chunk signatures, SHA-256, MD5 and
 /// checksum. Not thread-safe.
 @Pure
 public final class RequestBodyVerifier {
-  /// @param expected the Base64 value, or null if it is sent in the trailer
+  /// @param expected the value from a header, or null if it is in the trailer or was not sent
   private record DeclaredChecksum(
-      RunningChecksum.Algorithm algorithm, RunningChecksum checksum, @Nullable String expected) {}
-
-  /// Headers with the checksum prefix that do not contain a checksum.
-  private static final Set<String> CHECKSUM_OPTION_HEADERS =
-      Set.of("x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type");
+      ChecksumAlgorithm algorithm,
+      RunningChecksum checksum,
+      @Nullable String expected,
+      boolean inTrailer) {
+    DeclaredChecksum(ChecksumAlgorithm algorithm, @Nullable String expected, boolean inTrailer) {
+      this(algorithm, RunningChecksum.of(algorithm), expected, inTrailer);
+    }
+  }
 
   private final long lengthBytes;
   private final PayloadSigningMode payload;
@@ -37,7 +39,7 @@ public final class RequestBodyVerifier {
   private final @Nullable MessageDigest sha256;
   private final @Nullable MessageDigest md5;
   private final byte @Nullable [] expectedMd5;
-  private final @Nullable DeclaredChecksum declared;
+  private @Nullable DeclaredChecksum declared;
   private long receivedBytes;
 
   private RequestBodyVerifier(
@@ -66,7 +68,9 @@ public final class RequestBodyVerifier {
       long lengthBytes,
       boolean verifyChecksum) {
     var encoding = head.header("content-encoding");
+    // Without a decoded length, the body is not framed and the encoding is only dropped.
     if (encoding != null
+        && head.header("x-amz-decoded-content-length") != null
         && encoding.toLowerCase(Locale.ROOT).contains("aws-chunked")
         && !(payload instanceof PayloadSigningMode.Streaming)) {
       throw S3GatewayException.of(
@@ -74,6 +78,22 @@ public final class RequestBodyVerifier {
           "Content-Encoding aws-chunked needs a STREAMING- form of x-amz-content-sha256.");
     }
     return new RequestBodyVerifier(head, payload, signer, lengthBytes, verifyChecksum);
+  }
+
+  /// Ensures that the body gets a checksum of the algorithm, even if the client sends none. Throws
+  /// if the client sends another one. Call it before the first update.
+  public void requireChecksum(ChecksumAlgorithm algorithm) {
+    if (declared == null) {
+      declared = new DeclaredChecksum(algorithm, null, false);
+    } else if (declared.algorithm() != algorithm) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST,
+          "Checksum type mismatch: expected "
+              + algorithm
+              + ", but the request has "
+              + declared.algorithm()
+              + ".");
+    }
   }
 
   /// Decodes the first `length` bytes in place, hashes the payload and returns its length.
@@ -121,15 +141,15 @@ public final class RequestBodyVerifier {
       DeclaredChecksum declared, Map<String, String> trailer) {
     var header = declared.algorithm().header();
     var expected = declared.expected();
-    if (expected == null) {
+    if (declared.inTrailer()) {
       var value = trailer.get(header);
       if (value == null) {
         throw S3GatewayException.of(S3ErrorCode.MALFORMED_TRAILER);
       }
-      expected = normalizeBase64(value, header, declared.algorithm().widthBytes());
+      expected = ChecksumHeaders.normalize(declared.algorithm(), value).value();
     }
     var actual = Base64.getEncoder().encodeToString(declared.checksum().value());
-    if (!Digests.constantTimeEquals(expected, actual)) {
+    if (expected != null && !Digests.constantTimeEquals(expected, actual)) {
       throw S3GatewayException.of(
           S3ErrorCode.BAD_DIGEST,
           "The " + declared.algorithm() + " you specified did not match the calculated checksum.");
@@ -142,74 +162,37 @@ public final class RequestBodyVerifier {
     if (text == null) {
       return null;
     }
-    var bytes = decodeBase64(text);
+    var bytes = ChecksumHeaders.decodeBase64(text);
     if (bytes == null || bytes.length != 16) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_DIGEST);
     }
     return bytes;
   }
 
-  /// Returns the checksums in the request headers, by header name.
-  public static Map<String, String> checksumHeaders(S3RequestHead head) {
-    var checksums = new HashMap<String, String>();
-    for (var header : head.headers().entrySet()) {
-      var name = header.getKey();
-      if (name.startsWith("x-amz-checksum-") && !CHECKSUM_OPTION_HEADERS.contains(name)) {
-        var algorithm = parseAlgorithm(name);
-        checksums.put(
-            algorithm.header(), normalizeBase64(header.getValue(), name, algorithm.widthBytes()));
-      }
-    }
-    return checksums;
-  }
-
   private static @Nullable DeclaredChecksum parseDeclaredChecksum(
       S3RequestHead head, PayloadSigningMode payload) {
-    var found =
-        new EnumMap<RunningChecksum.Algorithm, DeclaredChecksum>(RunningChecksum.Algorithm.class);
-    checksumHeaders(head)
-        .forEach((header, checksum) -> {
-          var algorithm = parseAlgorithm(header);
-          found.put(algorithm, new DeclaredChecksum(algorithm, algorithm.newChecksum(), checksum));
-        });
+    var inHeader = ChecksumHeaders.parseBodyChecksum(head);
     var trailer = head.header("x-amz-trailer");
-    if (trailer != null
-        && payload instanceof PayloadSigningMode.Streaming(_, var hasTrailer)
-        && hasTrailer) {
-      var algorithm = parseAlgorithm(trailer.strip());
-      found.put(algorithm, new DeclaredChecksum(algorithm, algorithm.newChecksum(), null));
+    if (trailer != null) {
+      if (!(payload instanceof PayloadSigningMode.Streaming(_, var hasTrailer) && hasTrailer)) {
+        throw S3GatewayException.of(
+            S3ErrorCode.INVALID_REQUEST,
+            "x-amz-trailer needs a -TRAILER form of x-amz-content-sha256.");
+      }
+      if (inHeader != null) {
+        throw ChecksumHeaders.multipleChecksums();
+      }
+      return new DeclaredChecksum(ChecksumHeaders.algorithmOfHeader(trailer.strip()), null, true);
     }
-    if (found.size() > 1) {
+    if (inHeader != null) {
+      return new DeclaredChecksum(inHeader.algorithm(), inHeader.value(), false);
+    }
+    if (head.header("x-amz-sdk-checksum-algorithm") != null) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
-          "Expecting a single x-amz-checksum- header. Multiple checksum types are not allowed.");
+          "x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or"
+              + " x-amz-trailer headers were found.");
     }
-    return found.isEmpty() ? null : found.values().iterator().next();
-  }
-
-  private static RunningChecksum.Algorithm parseAlgorithm(String header) {
-    var algorithm = RunningChecksum.Algorithm.fromHeader(header);
-    if (algorithm == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "The checksum " + header + " is not supported.");
-    }
-    return algorithm;
-  }
-
-  private static String normalizeBase64(String text, String header, int widthBytes) {
-    var bytes = decodeBase64(text);
-    if (bytes == null || bytes.length != widthBytes) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Value for " + header + " header is invalid.");
-    }
-    return Base64.getEncoder().encodeToString(bytes);
-  }
-
-  private static byte @Nullable [] decodeBase64(String text) {
-    try {
-      return Base64.getDecoder().decode(text.strip());
-    } catch (IllegalArgumentException e) {
-      return null;
-    }
+    return null;
   }
 }

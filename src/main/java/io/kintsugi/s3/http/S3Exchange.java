@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.s3.protocol.ErrorElements;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -249,6 +250,8 @@ public final class S3Exchange {
   private void putErrorHeader(String element, String value) {
     if (element.equals("ActualObjectSize")) {
       putHeader("Content-Range", "bytes */" + value);
+    } else if (element.equals(S3GatewayException.LAST_MODIFIED)) {
+      putHeader("Last-Modified", value);
     } else if (element.equals("Region")) {
       putHeader("x-amz-bucket-region", value);
     } else if (element.equals(S3GatewayException.DELETE_MARKER)) {
@@ -262,7 +265,7 @@ public final class S3Exchange {
 
   private XmlWriter errorDocument(S3GatewayException error) {
     var xml = XmlWriter.error().put("Code", error.code().wireName()).put("Message", error.text());
-    error.elements().forEach(xml::put);
+    ErrorElements.of(error, request.method().name(), operation).forEach(xml::put);
     return xml.put("Resource", request.path()).put("RequestId", id).put("HostId", env.node());
   }
 

@@ -1,10 +1,10 @@
 package io.kintsugi.s3.http;
 
 import io.kintsugi.common.SigV4;
+import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.PayloadSigningMode;
 import io.kintsugi.s3.bucket.BucketDocuments;
-import io.kintsugi.s3.protocol.RunningChecksum;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -54,7 +54,7 @@ public record S3RequestContext(
   public boolean hasIntegrityCheck() {
     return !(authenticated.payload() instanceof PayloadSigningMode.Unsigned)
         || head().header("content-md5") != null
-        || Arrays.stream(RunningChecksum.Algorithm.values())
+        || Arrays.stream(ChecksumAlgorithm.values())
             .anyMatch(algorithm -> head().header(algorithm.header()) != null);
   }
 }

@@ -10,6 +10,10 @@ public record CopySource(String bucket, String key, @Nullable String versionId) 
     int queryStart = header.lastIndexOf("?versionId=");
     var path = queryStart < 0 ? header : header.substring(0, queryStart);
     var version = queryStart < 0 ? null : header.substring(queryStart + "?versionId=".length());
+    if (version != null && version.isEmpty()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "Version id cannot be the empty string.");
+    }
     var decoded = UriEncoding.decode(path, false);
     var text = decoded.startsWith("/") ? decoded.substring(1) : decoded;
     int slash = text.indexOf('/');

@@ -101,7 +101,7 @@ public final class ListResponseWriter {
       if (!version.deleteMarker()) {
         xml.put("ETag", ObjectHeaders.quote(version.etag()))
             .put("Size", version.sizeBytes())
-            .put("StorageClass", "STANDARD");
+            .put("StorageClass", ObjectHeaders.storageClass(version.storageClass()));
       }
       writeOwner(xml, "Owner");
       xml.close();
@@ -126,7 +126,7 @@ public final class ListResponseWriter {
         .put("LastModified", object.created())
         .put("ETag", ObjectHeaders.quote(object.etag()))
         .put("Size", object.sizeBytes())
-        .put("StorageClass", "STANDARD");
+        .put("StorageClass", ObjectHeaders.storageClass(object.storageClass()));
   }
 
   private static XmlWriter writePrefixes(XmlWriter xml, List<String> prefixes, boolean encoded) {

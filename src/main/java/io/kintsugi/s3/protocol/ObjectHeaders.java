@@ -1,6 +1,9 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.contract.model.CopyOptions;
+import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -10,12 +13,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Converts between object metadata and S3 request and response headers.
 @Pure
 public final class ObjectHeaders {
   private static final String METADATA_PREFIX = "x-amz-meta-";
   private static final int MAX_METADATA_BYTES = 2048;
+  private static final int MAX_REDIRECT_BYTES = 2048;
+  private static final String DEFAULT_STORAGE_CLASS = "STANDARD";
   private static final String DEFAULT_TYPE = "binary/octet-stream";
   private static final List<String> STORED_HEADERS =
       List.of(
@@ -42,11 +48,10 @@ public final class ObjectHeaders {
           "x-amz-object-lock-",
           "x-amz-copy-source-server-side-encryption",
           "x-amz-tagging",
-          "x-amz-website-redirect-location",
           "x-amz-write-offset-bytes",
-          "x-amz-if-match-",
           "x-amz-grant-");
 
+  /// The classes with immediate access. They are stored and reported, but all behave alike.
   private static final Set<String> STORAGE_CLASSES =
       Set.of(
           "STANDARD",
@@ -70,10 +75,52 @@ public final class ObjectHeaders {
         }
       }
     }
-    var storageClass = head.header("x-amz-storage-class");
-    if (storageClass != null && !STORAGE_CLASSES.contains(storageClass)) {
-      throw S3GatewayException.of(S3ErrorCode.INVALID_STORAGE_CLASS);
+  }
+
+  /// Returns the stored headers that a copy never takes from its source.
+  private static Map<String, String> parseUninheritedHeaders(S3RequestHead head) {
+    var headers = new LinkedHashMap<String, String>();
+    var storageClass = head.header(StoredHeaders.STORAGE_CLASS);
+    if (storageClass != null && !storageClass.equals(DEFAULT_STORAGE_CLASS)) {
+      if (!STORAGE_CLASSES.contains(storageClass)) {
+        throw S3GatewayException.of(S3ErrorCode.INVALID_STORAGE_CLASS);
+      }
+      headers.put(StoredHeaders.STORAGE_CLASS, storageClass);
     }
+    var redirect = head.header(StoredHeaders.WEBSITE_REDIRECT);
+    if (redirect != null && !redirect.isEmpty()) {
+      if (!redirect.matches("(/|https?://).*")
+          || redirect.getBytes(StandardCharsets.UTF_8).length > MAX_REDIRECT_BYTES) {
+        throw S3GatewayException.of(S3ErrorCode.INVALID_REDIRECT_LOCATION);
+      }
+      headers.put(StoredHeaders.WEBSITE_REDIRECT, redirect);
+    }
+    return headers;
+  }
+
+  public static CopyOptions parseCopyOptions(S3RequestHead head) {
+    return new CopyOptions(parseUninheritedHeaders(head), ChecksumHeaders.parseAlgorithm(head));
+  }
+
+  /// Returns the name of a storage class as stored, where null means the default.
+  public static String storageClass(@Nullable String stored) {
+    return stored == null ? DEFAULT_STORAGE_CLASS : stored;
+  }
+
+  public static String storageClassOf(ObjectInfo info) {
+    return storageClass(info.headers().get(StoredHeaders.STORAGE_CLASS));
+  }
+
+  /// Returns the metadata and checksum settings of CreateMultipartUpload.
+  public static ObjectInfo parseUploadInfo(S3RequestHead head, Instant now) {
+    var info = parseInfo(head, 0, now);
+    var scheme = ChecksumHeaders.parseScheme(head);
+    if (scheme == null) {
+      return info;
+    }
+    var headers = new LinkedHashMap<>(info.headers());
+    headers.putAll(scheme.toHeaders());
+    return info.withHeaders(headers);
   }
 
   /// Returns the metadata that a request specifies for a new object.
@@ -88,7 +135,7 @@ public final class ObjectHeaders {
   }
 
   private static Map<String, String> parseStoredHeaders(S3RequestHead head) {
-    var headers = new LinkedHashMap<String, String>();
+    var headers = parseUninheritedHeaders(head);
     for (var name : STORED_HEADERS) {
       var value = head.header(name);
       if (value != null && name.equals("content-encoding")) {
@@ -103,6 +150,9 @@ public final class ObjectHeaders {
 
   /// `aws-chunked` describes the transfer and is not stored with the object.
   private static String withoutChunked(String encoding) {
+    if (!encoding.toLowerCase(Locale.ROOT).contains("aws-chunked")) {
+      return encoding;
+    }
     var encodings = new ArrayList<String>();
     for (var part : encoding.split(",", -1)) {
       if (!part.strip().equalsIgnoreCase("aws-chunked") && !part.isBlank()) {
@@ -134,15 +184,15 @@ public final class ObjectHeaders {
 
   /// Returns the response headers for GET and HEAD.
   ///
-  /// @param fullObject false for range responses, which omit the object checksum
+  /// @param fullObject false for a part of the data, which omits the object checksum
   public static Map<String, String> forResponse(
       ObjectInfo info, S3RequestHead head, boolean fullObject) {
     var headers = new LinkedHashMap<String, String>();
     var type = info.contentType();
     headers.put("content-type", type == null ? DEFAULT_TYPE : type);
-    headers.putAll(info.headers());
-    if (!fullObject || !"ENABLED".equalsIgnoreCase(head.header("x-amz-checksum-mode"))) {
-      headers.keySet().removeIf(name -> RunningChecksum.Algorithm.fromHeader(name) != null);
+    headers.putAll(StoredHeaders.withChecksum(info.headers(), null));
+    if (fullObject && ChecksumHeaders.isModeEnabled(head)) {
+      headers.putAll(ChecksumHeaders.forObject(ObjectChecksum.fromHeaders(info.headers())));
     }
     info.metadata().forEach((name, value) -> headers.put(METADATA_PREFIX + name, value));
     for (var name : OVERRIDES) {
@@ -156,8 +206,15 @@ public final class ObjectHeaders {
     return headers;
   }
 
+  /// Returns the headers of a 304 response, with which a cache refreshes its entry.
+  public static Map<String, String> forNotModified(ObjectInfo info, S3RequestHead head) {
+    var headers = forResponse(info, head, false);
+    headers.keySet().retainAll(Set.of("etag", "last-modified", "cache-control", "expires"));
+    return headers;
+  }
+
   /// Returns the HTTP cache validators.
-  public static Map<String, String> validators(ObjectInfo info) {
+  private static Map<String, String> validators(ObjectInfo info) {
     return Map.of(
         "etag", quote(info.etag()), "last-modified", HttpHeaderFormat.formatDate(info.created()));
   }

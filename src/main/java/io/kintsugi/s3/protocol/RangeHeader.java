@@ -2,13 +2,16 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.Pure;
+import java.math.BigInteger;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Parses the S3 headers that specify a [ByteRange].
 @Pure
 public final class RangeHeader {
-  private static final Pattern SYNTAX = Pattern.compile("bytes=\\s*(\\d{0,18})-(\\d{0,18})\\s*");
+  private static final Pattern SYNTAX = Pattern.compile("bytes=\\s*(\\d*)-(\\d*)\\s*");
+
+  private static final BigInteger MAX_OFFSET = BigInteger.ONE.shiftLeft(62);
 
   private RangeHeader() {}
 
@@ -21,14 +24,19 @@ public final class RangeHeader {
     var from = match.group(1);
     var to = match.group(2);
     if (from.isEmpty()) {
-      return to.isEmpty() ? ByteRange.ALL : new ByteRange(null, null, Long.valueOf(to));
+      return to.isEmpty() ? ByteRange.ALL : new ByteRange(null, null, parseOffset(to));
     }
-    long first = Long.parseLong(from);
+    long first = parseOffset(from);
     if (to.isEmpty()) {
       return new ByteRange(first, null, null);
     }
-    long last = Long.parseLong(to);
+    long last = parseOffset(to);
     return last < first ? ByteRange.ALL : new ByteRange(first, last, null);
+  }
+
+  /// Clamps the value, because clients send numbers as large as 2^63 - 1 to mean "up to the end".
+  private static long parseOffset(String digits) {
+    return new BigInteger(digits).min(MAX_OFFSET).longValue();
   }
 
   /// Parses `x-amz-copy-source-range`, which requires both bounds.

@@ -25,6 +25,10 @@ public enum S3ErrorCode {
       400,
       "EntityTooSmall",
       "Your proposed upload is smaller than the minimum allowed object size."),
+  ILLEGAL_LOCATION_CONSTRAINT(
+      400,
+      "IllegalLocationConstraintException",
+      "The location constraint is incompatible with the region of this endpoint."),
   ILLEGAL_VERSIONING(
       400,
       "IllegalVersioningConfigurationException",
@@ -54,6 +58,11 @@ public enum S3ErrorCode {
       "InvalidPartOrder",
       "The list of parts was not in ascending order. Parts must be ordered by part number."),
   INVALID_RANGE(416, "InvalidRange", "The requested range is not satisfiable."),
+  INVALID_REDIRECT_LOCATION(
+      400,
+      "InvalidRedirectLocation",
+      "The website redirect location must start with 'http://', 'https://' or '/', and have at most"
+          + " 2 KiB."),
   INVALID_REQUEST(400, "InvalidRequest", "Invalid request."),
   INVALID_STORAGE_CLASS(
       400, "InvalidStorageClass", "The storage class that you specified is not valid."),

@@ -2,6 +2,7 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -10,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 public final class S3GatewayException extends RuntimeException {
   /// The XML element that holds the version id of a delete marker.
   public static final String DELETE_MARKER = "DeleteMarkerVersionId";
+
+  /// The XML element that holds the creation time of a delete marker, as an HTTP date.
+  public static final String LAST_MODIFIED = "LastModified";
 
   private final S3ErrorCode code;
   private final transient Map<String, String> elements;
@@ -51,12 +55,23 @@ public final class S3GatewayException extends RuntimeException {
     return cause instanceof S3GatewayException error ? error : of(KintsugiException.from(cause));
   }
 
+  public static S3GatewayException invalidArgument(String message, String name, String value) {
+    return new S3GatewayException(
+        S3ErrorCode.INVALID_ARGUMENT,
+        message,
+        Map.of("ArgumentName", name, "ArgumentValue", value));
+  }
+
   private static S3GatewayException of(KintsugiException failure) {
     var reason = failure.reason();
     return switch (failure.code()) {
       case NOT_FOUND -> notFound(reason, failure);
       case CONFLICT -> conflict(reason, failure.text());
-      case PRECONDITION_FAILED -> of(S3ErrorCode.PRECONDITION_FAILED);
+      case PRECONDITION_FAILED ->
+          of(
+              reason == FailureReason.KEY
+                  ? S3ErrorCode.NO_SUCH_KEY
+                  : S3ErrorCode.PRECONDITION_FAILED);
       case INVALID_RANGE -> {
         var size = failure.detail("size");
         yield size == null
@@ -99,7 +114,19 @@ public final class S3GatewayException extends RuntimeException {
         reason == FailureReason.DELETE_MARKER
             ? S3ErrorCode.METHOD_NOT_ALLOWED
             : S3ErrorCode.NO_SUCH_KEY;
-    return of(code, code.defaultMessage(), DELETE_MARKER, marker);
+    var created = failure.detail("created");
+    return code == S3ErrorCode.METHOD_NOT_ALLOWED && created != null
+        ? new S3GatewayException(
+            code,
+            code.defaultMessage(),
+            Map.of(
+                DELETE_MARKER,
+                marker,
+                "ResourceType",
+                "DeleteMarker",
+                LAST_MODIFIED,
+                HttpHeaderFormat.formatDate(Instant.parse(created))))
+        : of(code, code.defaultMessage(), DELETE_MARKER, marker);
   }
 
   private static S3ErrorCode notFoundCode(@Nullable FailureReason reason) {
@@ -124,6 +151,7 @@ public final class S3GatewayException extends RuntimeException {
 
   private static S3GatewayException invalid(@Nullable FailureReason reason, String message) {
     return switch (reason) {
+      case CHECKSUM_MISMATCH -> of(S3ErrorCode.BAD_DIGEST, message);
       case INVALID_PART -> of(S3ErrorCode.INVALID_PART);
       case INVALID_PART_ORDER -> of(S3ErrorCode.INVALID_PART_ORDER);
       case ENTITY_TOO_SMALL -> of(S3ErrorCode.ENTITY_TOO_SMALL);

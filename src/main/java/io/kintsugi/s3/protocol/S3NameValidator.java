@@ -11,7 +11,21 @@ public final class S3NameValidator {
   private static final Pattern BUCKET = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
   private static final Pattern IP_ADDRESS = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+");
 
+  private static final Pattern RESERVED_BUCKET =
+      Pattern.compile("(xn--|sthree-).*|.*(-s3alias|--ol-s3|\\.mrap|--x-s3|--table-s3)");
+
   private S3NameValidator() {}
+
+  /// Rejects the names that AWS reserves. SDKs send requests for some of them to other services.
+  static void rejectReservedBucket(String name) {
+    if (RESERVED_BUCKET.matcher(name).matches()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_BUCKET_NAME,
+          "The bucket name has a reserved prefix or suffix.",
+          "BucketName",
+          name);
+    }
+  }
 
   static boolean isValidBucket(String name) {
     return BUCKET.matcher(name).matches()

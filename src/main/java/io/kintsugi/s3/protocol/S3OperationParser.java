@@ -15,6 +15,7 @@ public final class S3OperationParser {
   /// as a plain GET or PUT.
   private static final Set<String> SUB_RESOURCES =
       Set.of(
+          "abac",
           "accelerate",
           "acl",
           "analytics",
@@ -29,6 +30,8 @@ public final class S3OperationParser {
           "location",
           "logging",
           "metadataConfiguration",
+          "metadataInventoryTable",
+          "metadataJournalTable",
           "metadataTable",
           "metrics",
           "notification",
@@ -72,9 +75,12 @@ public final class S3OperationParser {
     var bucket = hostBucket != null ? hostBucket : slash < 0 ? path : path.substring(0, slash);
     var key = hostBucket != null ? path : slash < 0 ? "" : path.substring(slash + 1);
     S3NameValidator.validateBucket(bucket);
-    return key.isEmpty()
-        ? parseBucketOperation(head, bucket)
-        : parseObjectOperation(head, bucket, S3NameValidator.validateKey(key));
+    var operation =
+        key.isEmpty()
+            ? parseBucketOperation(head, bucket)
+            : parseObjectOperation(head, bucket, S3NameValidator.validateKey(key));
+    RequestOptionValidator.validate(head, operation);
+    return operation;
   }
 
   private static S3Operation parseServiceOperation(S3RequestHead head) {
@@ -185,9 +191,8 @@ public final class S3OperationParser {
               bucket,
               key,
               parseUploadId(head),
-              parseInt(head, "part-number-marker", 0, Integer.MAX_VALUE),
-              Math.min(
-                  MAX_PAGE_SIZE, parseInt(head, "max-parts", MAX_PAGE_SIZE, Integer.MAX_VALUE)),
+              parseInt(head, "part-number-marker", 0),
+              Math.min(MAX_PAGE_SIZE, parseInt(head, "max-parts", MAX_PAGE_SIZE)),
               urlEncoded(head));
       case "attributes" -> new S3Operation.GetObjectAttributes(bucket, key, version);
       default ->
@@ -204,7 +209,11 @@ public final class S3OperationParser {
           ? new S3Operation.PutObject(bucket, key)
           : new S3Operation.CopyObject(bucket, key, CopySource.parse(source));
     }
-    if (!head.hasParam("uploadId") || !head.hasParam("partNumber")) {
+    if (subResource.equals("partNumber")) {
+      throw S3GatewayException.invalidArgument(
+          "This operation requires an upload id.", "uploadId", "");
+    }
+    if (!subResource.equals("uploadId")) {
       throw notImplemented(subResource);
     }
     var uploadId = parseUploadId(head);
@@ -219,7 +228,8 @@ public final class S3OperationParser {
     return switch (subResource) {
       case "uploads" -> new S3Operation.CreateUpload(bucket, key);
       case "uploadId" -> new S3Operation.CompleteUpload(bucket, key, parseUploadId(head));
-      case null, default -> throw notImplemented(subResource);
+      case null -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
+      default -> throw notImplemented(subResource);
     };
   }
 
@@ -251,7 +261,7 @@ public final class S3OperationParser {
     return null;
   }
 
-  private static S3GatewayException notImplemented(@Nullable String subResource) {
+  static S3GatewayException notImplemented(@Nullable String subResource) {
     return subResource == null
         ? S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED)
         : S3GatewayException.of(
@@ -273,7 +283,7 @@ public final class S3OperationParser {
     return new S3Operation.ListOptions(
         prefix == null ? "" : S3NameValidator.validateKey(prefix),
         emptyToNull(head.param("delimiter")),
-        Math.min(MAX_PAGE_SIZE, parseInt(head, maxParam, MAX_PAGE_SIZE, Integer.MAX_VALUE)),
+        Math.min(MAX_PAGE_SIZE, parseInt(head, maxParam, MAX_PAGE_SIZE)),
         urlEncoded(head));
   }
 
@@ -283,38 +293,32 @@ public final class S3OperationParser {
       return false;
     }
     if (!encoding.equals("url")) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Invalid Encoding Method specified in Request.");
+      throw S3GatewayException.invalidArgument(
+          "Invalid Encoding Method specified in Request.", "encoding-type", encoding);
     }
     return true;
   }
 
-  private static int parseInt(S3RequestHead head, String param, int defaultValue, int max) {
-    var text = head.param(param);
+  private static int parseInt(S3RequestHead head, String param, int defaultValue) {
+    return parseCount(param, head.param(param), defaultValue);
+  }
+
+  /// Parses the value of a parameter or header that is a non-negative integer.
+  static int parseCount(String name, @Nullable String text, int defaultValue) {
     if (text == null || text.isEmpty()) {
       return defaultValue;
     }
-    try {
-      int number = Integer.parseInt(text);
-      if (number >= 0 && number <= max) {
-        return number;
-      }
-    } catch (NumberFormatException e) {
-      throw notANumber(param);
+    if (!text.matches("\\d{1,10}") || Long.parseLong(text) > Integer.MAX_VALUE) {
+      throw S3GatewayException.invalidArgument(
+          "Argument " + name + " must be an integer between 0 and " + Integer.MAX_VALUE + ".",
+          name,
+          text);
     }
-    throw notANumber(param);
-  }
-
-  private static S3GatewayException notANumber(String param) {
-    return S3GatewayException.of(
-        S3ErrorCode.INVALID_ARGUMENT,
-        "Argument " + param + " must be an integer between 0 and " + Integer.MAX_VALUE + ".",
-        "ArgumentName",
-        param);
+    return Integer.parseInt(text);
   }
 
   private static int parsePartNumber(S3RequestHead head) {
-    int number = parseInt(head, "partNumber", 0, Integer.MAX_VALUE);
+    int number = parseInt(head, "partNumber", 0);
     if (number < 1 || number > MAX_PART_NUMBER) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT,
@@ -361,7 +365,7 @@ public final class S3OperationParser {
       return null;
     }
     if (!text.equals("null") && !text.matches("[0-9a-f]{32}")) {
-      throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "Invalid version id specified.");
+      throw S3GatewayException.invalidArgument("Invalid version id specified.", "versionId", text);
     }
     return text;
   }

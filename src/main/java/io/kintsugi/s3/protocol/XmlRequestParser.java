@@ -2,7 +2,8 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
-import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.model.ObjectChecksum;
+import io.kintsugi.contract.model.StoredHeaders;
 import java.io.ByteArrayInputStream;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -44,6 +45,13 @@ public final class XmlRequestParser {
       return null;
     }
     var root = new RootElement("CreateBucketConfiguration", document);
+    for (var element : List.of("Location", "Bucket", "Tags")) {
+      if (root.children(element).stream().anyMatch(leaves -> !leaves.isEmpty())) {
+        throw S3GatewayException.of(
+            S3ErrorCode.NOT_IMPLEMENTED,
+            "The " + element + " element of CreateBucketConfiguration is not implemented.");
+      }
+    }
     var text = root.values.get("LocationConstraint");
     return text == null || text.isBlank() ? null : text.strip();
   }
@@ -77,15 +85,9 @@ public final class XmlRequestParser {
       if (key == null || key.isEmpty()) {
         throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
       }
-      if (object.containsKey("Size") || object.containsKey("LastModifiedTime")) {
-        throw S3GatewayException.of(
-            S3ErrorCode.NOT_IMPLEMENTED, "Only ETag conditions are supported for deletes.");
-      }
-      var etag = object.get("ETag");
       var condition =
-          etag == null
-              ? WritePrecondition.NONE
-              : new WritePrecondition(ReadPreconditions.unquote(etag), null);
+          DeletePreconditions.parse(
+              object.get("ETag"), object.get("Size"), object.get("LastModifiedTime"));
       keys.add(
           new CatalogContract.DeleteKey(
               S3NameValidator.validateKey(key),
@@ -108,7 +110,9 @@ public final class XmlRequestParser {
       }
       parts.add(
           new CatalogMultipartContract.PartRef(
-              parsePartNumber(part.get("PartNumber")), ReadPreconditions.unquote(etag)));
+              parsePartNumber(part.get("PartNumber")),
+              ReadPreconditions.unquote(etag),
+              parsePartChecksum(part)));
     }
     if (parts.isEmpty() || parts.size() > MAX_PARTS) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
@@ -119,6 +123,24 @@ public final class XmlRequestParser {
       }
     }
     return parts;
+  }
+
+  private static @Nullable ObjectChecksum parsePartChecksum(Map<String, String> part) {
+    ObjectChecksum found = null;
+    for (var element : part.entrySet()) {
+      var name = element.getKey();
+      // Some clients send an empty element for each algorithm that they do not use.
+      if (name.startsWith("Checksum") && !element.getValue().isBlank()) {
+        if (found != null) {
+          throw ChecksumHeaders.multipleChecksums();
+        }
+        var header = StoredHeaders.CHECKSUM_PREFIX + name.substring("Checksum".length());
+        found =
+            new ObjectChecksum(
+                ChecksumHeaders.algorithmOfHeader(header), element.getValue().strip());
+      }
+    }
+    return found;
   }
 
   private static int parsePartNumber(@Nullable String text) {

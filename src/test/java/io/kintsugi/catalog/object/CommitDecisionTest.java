@@ -35,7 +35,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// Tests the outcome of a commit for each catalog state.
 class CommitDecisionTest {
   private static final String SESSION = "00000000000000a1";
-  private static final VersionRef HEAD = new VersionRef(new UUID(1, 2), "e1", true);
+  private static final VersionRef HEAD =
+      new VersionRef(new UUID(1, 2), "e1", true, 0, Instant.EPOCH);
   private static final LockedBucket BUCKET = new LockedBucket(7, VersioningMode.NEVER);
 
   private static String id(long counter) {
@@ -132,8 +133,12 @@ class CommitDecisionTest {
       String superseded,
       String deleted) {
     var ids = Map.of("current", new UUID(3, 1), "past", new UUID(3, 2));
-    var head = current == null ? null : new VersionRef(new UUID(3, 1), "e", current.equals("null"));
-    var noncurrentNull = other == null ? null : new VersionRef(new UUID(3, 2), "e", true);
+    var head =
+        current == null
+            ? null
+            : new VersionRef(new UUID(3, 1), "e", current.equals("null"), 0, Instant.EPOCH);
+    var noncurrentNull =
+        other == null ? null : new VersionRef(new UUID(3, 2), "e", true, 0, Instant.EPOCH);
     assertThat(versioning.transition(head, noncurrentNull))
         .isEqualTo(
             new VersionTransition(
@@ -145,7 +150,7 @@ class CommitDecisionTest {
   @Test
   void preconditionsTreatDeleteMarkerAsAbsent() {
     var enabled = new LockedBucket(7, VersioningMode.ENABLED);
-    var marker = new VersionRef(new UUID(4, 4), null, false);
+    var marker = new VersionRef(new UUID(4, 4), null, false, 0, Instant.EPOCH);
     var state = new LockedState(null, 0L, enabled, marker, null);
     assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))
         .isEqualTo(new Replace(7, new VersionTransition(false, marker.versionId(), List.of())));

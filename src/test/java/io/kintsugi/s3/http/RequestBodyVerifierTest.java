@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.checksum.Crc64Nvme;
 import io.kintsugi.s3.auth.PayloadSigningMode;
-import io.kintsugi.s3.protocol.Crc64Nvme;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -37,6 +37,7 @@ class RequestBodyVerifierTest {
     "x-amz-checksum-crc32, y/Q5Jg==",
     "x-amz-checksum-crc32c, 4waSgw==",
     "x-amz-checksum-crc64nvme, rosUhgp5mIg=",
+    "x-amz-checksum-md5, JfnnlDI7RTiF9RgfG2JNCw==",
     "x-amz-checksum-sha1, 98O8HYCOBHMq32eZZczDTKeuNEE=",
     "x-amz-checksum-sha256, FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="
   })
@@ -52,6 +53,8 @@ class RequestBodyVerifierTest {
     "x-amz-checksum-crc32, ?, INVALID_REQUEST",
     "x-amz-checksum-unheard-of, AAAA, INVALID_REQUEST",
     "content-md5, AAAAAAAAAAAAAAAAAAAAAA==, BAD_DIGEST",
+    "x-amz-sdk-checksum-algorithm, CRC32, INVALID_REQUEST",
+    "x-amz-trailer, x-amz-checksum-crc32, INVALID_REQUEST",
     "content-md5, nonsense, INVALID_DIGEST"
   })
   void rejectsInvalidChecksum(String header, String value, S3ErrorCode code) {
@@ -92,8 +95,9 @@ class RequestBodyVerifierTest {
 
   @Test
   void rejectsAwsChunkedWithoutStreamingMode() {
-    assertThatThrownBy(() -> check(UNSIGNED, Map.of("content-encoding", "gzip,aws-chunked"), 9))
-        .isInstanceOf(S3GatewayException.class);
+    var framed =
+        Map.of("content-encoding", "gzip,aws-chunked", "x-amz-decoded-content-length", "9");
+    assertThatThrownBy(() -> check(UNSIGNED, framed, 9)).isInstanceOf(S3GatewayException.class);
   }
 
   @Test

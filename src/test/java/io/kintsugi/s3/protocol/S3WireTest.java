@@ -299,10 +299,7 @@ class S3WireTest {
   @DisplayName("F6: a delete with an unsupported condition deletes nothing")
   void rejectsUnsupportedDeleteCondition() throws IOException {
     s3.putObject(b -> b.bucket("b-1").key("kept"), RequestBody.fromString("x"));
-    for (var header :
-        new String[] {
-          "x-amz-if-match-size", "x-amz-if-match-last-modified-time", "if-none-match"
-        }) {
+    for (var header : new String[] {"if-modified-since", "if-unmodified-since", "if-none-match"}) {
       try (var client = connect()) {
         client.send(
             client.signedHead("DELETE", "/b-1/kept", Digests.EMPTY_SHA256, Map.of(header, "7")));

@@ -29,12 +29,12 @@ class XmlRequestParserTest {
   }
 
   @Test
-  void rejectsUnsupportedDeleteCondition() {
-    var conditional = utf8("<Delete><Object><Key>a</Key><Size>7</Size></Object></Delete>");
+  void rejectsMalformedDeleteCondition() {
+    var conditional = utf8("<Delete><Object><Key>a</Key><Size>-7</Size></Object></Delete>");
     assertThatThrownBy(() -> XmlRequestParser.parseDelete(conditional))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
-            e -> assertThat(e.code()).isEqualTo(S3ErrorCode.NOT_IMPLEMENTED));
+            e -> assertThat(e.code()).isEqualTo(S3ErrorCode.INVALID_ARGUMENT));
   }
 
   @Test

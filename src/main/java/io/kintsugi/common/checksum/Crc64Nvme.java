@@ -1,4 +1,4 @@
-package io.kintsugi.s3.protocol;
+package io.kintsugi.common.checksum;
 
 import io.kintsugi.core.Pure;
 import java.util.zip.Checksum;
@@ -7,7 +7,7 @@ import java.util.zip.Checksum;
 /// slicing-by-8.
 @Pure
 public final class Crc64Nvme implements Checksum {
-  private static final long POLYNOMIAL_REFLECTED = 0x9a6c9329ac4bc9b5L;
+  static final long POLYNOMIAL_REFLECTED = 0x9a6c9329ac4bc9b5L;
   private static final long[][] TABLES = buildTables();
 
   private long state = -1L;
