@@ -1,0 +1,340 @@
+package io.kintsugi.catalog;
+
+import static io.kintsugi.catalog.CatalogGenerator.BUCKET;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.PgPoolFactory;
+import io.kintsugi.sql.SchemaMigrator;
+import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.sql.embedded.EmbeddedPgServer;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntFunction;
+import java.util.function.Supplier;
+
+/// Measures the catalog's size, its RPCs and its commit rate with many generated objects, on the
+/// embedded PostgreSQL with its usual settings.
+///
+/// Arguments: the number of objects, a directory to keep and reuse, and a comma-separated choice of
+/// `size`, `queries`, `commits` and `reports`.
+public final class CatalogScalingBenchmark {
+  private static final int PAGE_SIZE = 1_000;
+  private static final int BATCH_SIZE = 64;
+  private static final int MAX_SAMPLES = 2_000;
+  private static final Duration SAMPLE_TIME = Duration.ofSeconds(2);
+  private static final Duration RATE_TIME = Duration.ofSeconds(5);
+  private static final ErasureLayout SMALL_LAYOUT = new ErasureLayout(1, 3);
+
+  private static final String SIZES =
+      """
+      SELECT relname, reltuples::bigint, pg_table_size(oid), pg_indexes_size(oid) FROM pg_class
+       WHERE relname IN ('object', 'version', 'segment', 'location') AND relkind = 'r' ORDER BY 1
+      """;
+
+  private final CatalogFixture catalog;
+  private final int objects;
+  private final String session;
+
+  private CatalogScalingBenchmark(CatalogFixture catalog, int objects) {
+    this.catalog = catalog;
+    this.objects = objects;
+    session = catalog.openSession();
+    for (int origin = 0; origin < CatalogGenerator.ORIGINS; origin++) {
+      catalog.nodes.put("o" + origin, "n" + origin % 3);
+    }
+  }
+
+  public static void main(String[] args) throws Exception {
+    int objects = args.length > 0 ? Integer.parseInt(args[0]) : 10_000_000;
+    var directory = args.length > 1 ? Path.of(args[1]) : Files.createTempDirectory("scaling-");
+    var parts = List.of((args.length > 2 ? args[2] : "size,queries,commits,reports").split(","));
+    try {
+      var loaded = directory.resolve("loaded-" + objects);
+      if (Files.notExists(loaded)) {
+        load(Files.createDirectories(directory), objects);
+        Files.createFile(loaded);
+      }
+      var server = EmbeddedPgServer.start(directory);
+      try (var catalog = new CatalogFixture(server.address(), new JsonObject())) {
+        new CatalogScalingBenchmark(catalog, objects).run(parts);
+      } finally {
+        server.stop();
+      }
+    } finally {
+      if (args.length < 2) {
+        TestPostgres.remove(directory);
+      }
+    }
+  }
+
+  private static void load(Path directory, int objects) throws SQLException {
+    if (Files.exists(directory.resolve("postgres"))) {
+      throw new IllegalArgumentException(
+          "Cannot load " + directory + ": it holds another or an incomplete load. Delete it.");
+    }
+    withServer(
+        directory,
+        address -> {
+          SchemaMigrator.migrate(address);
+          execute(address, "ALTER SYSTEM SET wal_level = minimal");
+          execute(address, "ALTER SYSTEM SET max_wal_senders = 0");
+        });
+    withServer(
+        directory,
+        address -> {
+          try (var connection = connectWithoutTimeout(address)) {
+            new CatalogGenerator(connection, objects).generate();
+          }
+          execute(address, "ALTER SYSTEM RESET ALL");
+        });
+  }
+
+  private interface ServerTask {
+    void run(PgConnectionConfig address) throws SQLException;
+  }
+
+  private static void withServer(Path directory, ServerTask task) throws SQLException {
+    var server = EmbeddedPgServer.start(directory);
+    try {
+      task.run(server.address());
+    } finally {
+      server.stop();
+    }
+  }
+
+  private static Connection connectWithoutTimeout(PgConnectionConfig address) throws SQLException {
+    return DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+  }
+
+  private static void execute(PgConnectionConfig address, String sql) throws SQLException {
+    try (var connection = address.connect();
+        var statement = connection.createStatement()) {
+      statement.execute(sql);
+    }
+  }
+
+  private void run(List<String> parts) throws Exception {
+    for (var part : parts) {
+      switch (part) {
+        case "size" -> printSizes();
+        case "queries" -> measureQueries();
+        case "commits" -> measureCommitRates();
+        case "reports" -> measureReports();
+        default -> throw new IllegalArgumentException("Unknown part: " + part);
+      }
+    }
+  }
+
+  private void printSizes() throws SQLException {
+    long totalBytes = 0;
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement();
+        var rows = statement.executeQuery(SIZES)) {
+      while (rows.next()) {
+        System.out.printf(
+            "%-10s %,12d rows, table %6.2f GB, indexes %6.2f GB%n",
+            rows.getString(1), rows.getLong(2), rows.getLong(3) / 1e9, rows.getLong(4) / 1e9);
+        totalBytes += rows.getLong(3) + rows.getLong(4);
+      }
+    }
+    System.out.printf(
+        "total %.2f GB, %d bytes per object%n", totalBytes / 1e9, totalBytes / objects);
+  }
+
+  private void measureQueries() {
+    measure("lookup", CatalogContract.FIND_OBJECT, () -> new FindObject(BUCKET, randomKey(), null));
+    measure(
+        "list page",
+        CatalogContract.LIST_OBJECTS,
+        () -> new ListObjects(BUCKET, "", null, randomKey(), PAGE_SIZE));
+    measure(
+        "delimiter list",
+        CatalogContract.LIST_OBJECTS,
+        () -> new ListObjects(BUCKET, "", "/", null, PAGE_SIZE));
+    measure("commit", CatalogContract.COMMIT_OBJECT, () -> newCommit(catalog, session));
+    measure(
+        "heal claim",
+        CatalogHealContract.CLAIM_HEALS,
+        () -> new ClaimHeals(session, 4, 60_000, false, List.of(), null, null));
+    measure("scan start", CatalogScanContract.LIST_PARTITIONS, ListPartitions::new);
+    var partitions =
+        catalog.call(CatalogScanContract.LIST_PARTITIONS, new ListPartitions()).partitions();
+    measure(
+        "scan page of a partition",
+        CatalogScanContract.LIST_SHARDS,
+        () -> new ListShards(partitions.get(random(partitions.size())), null, PAGE_SIZE));
+    var listPacks = new ListPacks("o5", null, PAGE_SIZE);
+    measure("packs of an origin", CatalogPackContract.LIST_PACKS, () -> listPacks);
+    var packs = catalog.call(CatalogPackContract.LIST_PACKS, listPacks).packs();
+    measure(
+        "scan page of a pack",
+        CatalogPackContract.LIST_RECORDS,
+        () ->
+            new ListRecords(
+                "o5",
+                packs.get(random(packs.size())).pack(),
+                -1,
+                PAGE_SIZE,
+                new BucketScope(List.of(), true)));
+  }
+
+  /// Samples twice and reports the second round, when the JIT has compiled the path.
+  private <Q extends Record> void measure(String name, RpcMethod<Q, ?> method, Supplier<Q> next) {
+    sample(method, next);
+    var millis = sample(method, next);
+    System.out.printf(
+        "%-26s median %8.2f ms, p99 %8.2f ms, %d samples%n",
+        name, millis[millis.length / 2], millis[millis.length * 99 / 100], millis.length);
+  }
+
+  private <Q extends Record> double[] sample(RpcMethod<Q, ?> method, Supplier<Q> next) {
+    var millis = new double[MAX_SAMPLES];
+    int count = 0;
+    long deadline = System.nanoTime() + SAMPLE_TIME.toNanos();
+    while (count < MAX_SAMPLES && System.nanoTime() < deadline) {
+      var request = next.get();
+      long startNanos = System.nanoTime();
+      catalog.call(method, request);
+      millis[count++] = (System.nanoTime() - startNanos) / 1e6;
+    }
+    return Arrays.stream(millis, 0, count).sorted().toArray();
+  }
+
+  private void measureCommitRates() throws Exception {
+    try (var second = CatalogFixture.onSameDatabase(catalog);
+        var third = CatalogFixture.onSameDatabase(catalog)) {
+      var catalogs = List.of(catalog, second, third);
+      var sessions = catalogs.stream().map(CatalogFixture::openSession).toList();
+      for (int nodes : List.of(1, 3)) {
+        double rate =
+            measureRate(
+                nodes * BATCH_SIZE,
+                writer ->
+                    () -> {
+                      var node = catalogs.get(writer % nodes);
+                      var request = newCommit(node, sessions.get(writer % nodes));
+                      node.call(CatalogContract.COMMIT_OBJECT, request);
+                    });
+        System.out.printf(
+            "%d catalogs, %d writers each: %,.0f commits/s%n", nodes, BATCH_SIZE, rate);
+      }
+    }
+    measureSequenceRow(1);
+    measureSequenceRow(BATCH_SIZE);
+  }
+
+  /// Runs only the part of a commit that holds the lock on `change_sequence`, from several
+  /// connections so that the lock is never idle.
+  private void measureSequenceRow(int changes) throws Exception {
+    int connections = 3;
+    var pool = PgPoolFactory.open(catalog.vertx, catalog.address, connections);
+    var request = newCommit(catalog, session);
+    Runnable transaction =
+        () -> {
+          var sequencer = new ChangeSequencer();
+          for (int i = 0; i < changes; i++) {
+            sequencer.addChange(ChangeKind.OBJECT_COMMITTED, request);
+            var id = SqlIds.uuid(catalog.nextId(session));
+            sequencer.addVersion(
+                new ChangeSequencer.NewVersion(
+                    id, 1, request.key(), request.info(), 1, List.of(), false, true));
+          }
+          CatalogFixture.await(pool.withTransaction(sequencer::append));
+        };
+    double rate = measureRate(connections, _ -> transaction);
+    System.out.printf(
+        "sequence row, %d changes each: %,.0f transactions/s, %,.0f changes/s%n",
+        changes, rate, rate * changes);
+    CatalogFixture.await(pool.close());
+  }
+
+  /// Returns the operations per second of all threads, after a round to warm up.
+  private static double measureRate(int threads, IntFunction<Runnable> operations)
+      throws Exception {
+    countOperations(threads, operations);
+    return countOperations(threads, operations) / (double) RATE_TIME.toSeconds();
+  }
+
+  private static long countOperations(int threads, IntFunction<Runnable> operations)
+      throws Exception {
+    long deadline = System.nanoTime() + RATE_TIME.toNanos();
+    var workers = new ArrayList<Callable<Long>>();
+    for (int i = 0; i < threads; i++) {
+      var operation = operations.apply(i);
+      workers.add(() -> {
+        long count = 0;
+        for (; System.nanoTime() < deadline; count++) {
+          operation.run();
+        }
+        return count;
+      });
+    }
+    try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
+      long total = 0;
+      for (var count : executor.invokeAll(workers)) {
+        total += count.get();
+      }
+      return total;
+    }
+  }
+
+  private void measureReports() {
+    measureOnce("usage by origin", CatalogRegistryContract.COUNT_USAGE, new CountUsage());
+    measureOnce("durability report", CatalogContract.GET_DURABILITY, new GetDurability());
+  }
+
+  private <Q extends Record> void measureOnce(String name, RpcMethod<Q, ?> method, Q request) {
+    long startNanos = System.nanoTime();
+    catalog.bus.request(method, request, Duration.ofHours(6).toMillis()).await();
+    System.out.printf("%-26s %.1f s%n", name, (System.nanoTime() - startNanos) / 1e9);
+  }
+
+  /// Creates a small object next to a random existing key.
+  private CommitObject newCommit(CatalogFixture node, String sessionId) {
+    var segment = node.segment(sessionId, 0, 0, 16_384, SMALL_LAYOUT);
+    var key = randomKey() + "." + segment.writeId();
+    return CatalogFixture.commitRequest(
+        sessionId, BUCKET, key, WritePrecondition.NONE, List.of(segment));
+  }
+
+  private String randomKey() {
+    return CatalogGenerator.key(random(objects));
+  }
+
+  private static int random(int bound) {
+    return ThreadLocalRandom.current().nextInt(bound);
+  }
+}
