@@ -1,191 +1,329 @@
 package io.kintsugi.node;
 
+import static io.kintsugi.node.KeyOperation.ABSENT;
+import static io.kintsugi.node.KeyOperation.ANY;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.node.ExpectedObjects.Content;
+import io.kintsugi.node.KeyOperation.Kind;
+import io.kintsugi.node.KeyOperation.Outcome;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Concurrent S3 clients that write, delete and read through several nodes while a test injects
-/// faults. They do not retry; requests may fail, but no response may contradict an acknowledged
-/// one.
+/// Concurrent S3 clients that send GET, PUT, conditional PUT and DELETE requests for a few shared
+/// keys while a test injects faults. Each node has its own clients, and they do not retry.
 ///
-/// Each key has one client, which sends consecutive requests to different nodes. A read must
-/// therefore return the last acknowledged content or that of a later request with unknown outcome.
+/// Requests may fail, but the recorded history of each key must be linearizable.
 final class ClusterClients implements AutoCloseable {
-  private static final int CLIENTS = 3;
-  private static final int KEYS_PER_CLIENT = 6;
+  private static final int CLIENTS_PER_NODE = 2;
+  private static final int KEYS = 4;
   private static final List<Integer> SIZES = List.of(1_000, 60_000, 700_000);
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
-  private static final Duration THINK_TIME = Duration.ofMillis(50);
+  private static final int MAX_THINK_MILLIS = 200;
 
   private final String bucket;
-  private final List<RunningNode> gateways;
-  private final List<Client> clients = new ArrayList<>();
+  private final Random seeds;
+  private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private final Map<String, NodeS3Client> storesByUrl = new ConcurrentHashMap<>();
+  private final Map<String, Queue<KeyOperation>> histories = new ConcurrentHashMap<>();
   private final List<String> violations = new CopyOnWriteArrayList<>();
-  private final OperationStats reads = new OperationStats();
-  private final OperationStats writes = new OperationStats();
-  private final OperationStats deletes = new OperationStats();
+  private final AtomicLong lastValue = new AtomicLong();
+
+  /// Recently seen versions by key, on which conditional PUTs depend.
+  private final Map<String, Version> recentVersions = new ConcurrentHashMap<>();
+
+  private volatile int keySet;
   private volatile boolean stopped;
 
-  private static final class OperationStats {
-    final AtomicInteger succeeded = new AtomicInteger();
-    final AtomicInteger failed = new AtomicInteger();
-    final AtomicLong slowestMillis = new AtomicLong();
+  private record Version(long value, String etag) {}
 
-    boolean run(Runnable request) {
-      long startNanos = System.nanoTime();
-      try {
-        request.run();
-        succeeded.incrementAndGet();
-        return true;
-      } catch (SdkException _) {
-        failed.incrementAndGet();
-        return false;
-      } finally {
-        slowestMillis.accumulateAndGet((System.nanoTime() - startNanos) / 1_000_000, Math::max);
-      }
-    }
+  private record Response(Outcome outcome, long value) {}
 
-    @Override
-    public String toString() {
-      return "%s succeeded, %s failed, slowest %s ms".formatted(succeeded, failed, slowestMillis);
-    }
+  private ClusterClients(String bucket, long seed) {
+    this.bucket = bucket;
+    seeds = new Random(seed);
   }
 
-  ClusterClients(String bucket, List<RunningNode> gateways) {
-    this.bucket = bucket;
-    this.gateways = gateways;
-    for (int id = 0; id < CLIENTS; id++) {
-      clients.add(new Client(id));
-    }
-    clients.forEach(client -> client.thread.start());
+  static ClusterClients start(String bucket, List<RunningNode> gateways) {
+    return start(bucket, gateways, 1);
   }
 
   /// Creates the bucket, starts the clients and waits for their first successful requests.
-  static ClusterClients start(String bucket, List<RunningNode> gateways) {
-    try (var store = new NodeS3Client(gateways.getFirst().s3Url())) {
-      store.createBucket(bucket);
-    }
-    var clients = new ClusterClients(bucket, gateways);
+  static ClusterClients start(String bucket, List<RunningNode> gateways, long seed) {
+    var clients = new ClusterClients(bucket, seed);
+    clients.storeOf(gateways.getFirst()).createBucket(bucket);
+    gateways.forEach(clients::addGateway);
     clients.awaitProgress();
     return clients;
   }
 
-  private final class Client {
-    final int id;
-    final Random random;
-    final Thread thread = Thread.ofPlatform().unstarted(this::run);
-    final List<List<Content>> allowed = new ArrayList<>();
-
-    Client(int id) {
-      this.id = id;
-      random = new Random(id);
-      for (int i = 0; i < KEYS_PER_CLIENT; i++) {
-        allowed.add(new ArrayList<>(List.of(Content.NONE)));
-      }
-    }
-
-    String key(int index) {
-      return "client-" + id + "/" + index;
-    }
-
-    void run() {
-      var stores = gateways.stream().map(node -> new NodeS3Client(node.s3Url())).toList();
-      try {
-        for (int turn = 0; !stopped; turn++) {
-          sendRequest(stores.get(turn % stores.size()), random.nextInt(KEYS_PER_CLIENT));
-          Thread.sleep(THINK_TIME);
-        }
-      } catch (InterruptedException | RuntimeException e) {
-        violations.add("Client " + id + " ended: " + e);
-      } finally {
-        stores.forEach(NodeS3Client::close);
-      }
-    }
-
-    void sendRequest(NodeS3Client store, int index) {
-      int choice = random.nextInt(10);
-      if (choice < 4) {
-        reads.run(() -> check(index, store.find(bucket, key(index))));
-      } else if (choice < 9) {
-        var content = new Content(random.nextLong(), List.of(SIZES.get(index % SIZES.size())));
-        record(index, content, writes.run(() -> store.put(bucket, key(index), content.bytes())));
-      } else {
-        record(
-            index,
-            Content.NONE,
-            deletes.run(() -> store.client().deleteObject(b -> b.bucket(bucket).key(key(index)))));
-      }
-    }
-
-    void record(int index, Content content, boolean acknowledged) {
-      if (acknowledged) {
-        allowed.get(index).clear();
-      }
-      allowed.get(index).add(content);
-    }
-
-    void check(int index, byte @Nullable [] actual) {
-      var candidates = allowed.get(index);
-      for (int i = 0; i < candidates.size(); i++) {
-        var content = candidates.get(i);
-        if (content.isNone() ? actual == null : Arrays.equals(content.bytes(), actual)) {
-          // Once a later content was read, an earlier one must not return.
-          candidates.subList(0, i).clear();
-          return;
-        }
-      }
-      violations.add(
-          "%s has %s, allowed: %s"
-              .formatted(key(index), actual == null ? "no object" : "other content", candidates));
+  void addGateway(RunningNode node) {
+    for (int i = 0; i < CLIENTS_PER_NODE; i++) {
+      var random = new Random(seeds.nextLong());
+      threads.add(Thread.ofPlatform().start(() -> runClient(node, random)));
     }
   }
 
-  /// Waits until further reads, writes and deletes have succeeded.
-  void awaitProgress() {
-    int targetReads = reads.succeeded.get() + 3 * CLIENTS;
-    int targetWrites = writes.succeeded.get() + 4 * CLIENTS;
-    int targetDeletes = deletes.succeeded.get() + CLIENTS;
-    await("client progress")
-        .atMost(TIMEOUT)
-        .untilAsserted(() -> {
-          assertThat(reads.succeeded).hasValueGreaterThanOrEqualTo(targetReads);
-          assertThat(writes.succeeded).hasValueGreaterThanOrEqualTo(targetWrites);
-          assertThat(deletes.succeeded).hasValueGreaterThanOrEqualTo(targetDeletes);
+  /// Moves on to new keys. A failed DELETE could explain the loss of its key at any later time, so
+  /// a long run would otherwise become less strict. The old keys are still verified.
+  synchronized void useNewKeys() {
+    keySet++;
+  }
+
+  private NodeS3Client storeOf(RunningNode node) {
+    return storesByUrl.computeIfAbsent(node.s3Url(), NodeS3Client::new);
+  }
+
+  private void runClient(RunningNode node, Random random) {
+    try {
+      boolean failed = false;
+      while (!stopped) {
+        // Requests to a stopped node would only add unknown outcomes.
+        failed = (failed && !isListening(node)) || !sendRequest(node, random);
+        Thread.sleep(random.nextInt(MAX_THINK_MILLIS));
+      }
+    } catch (InterruptedException | RuntimeException e) {
+      violations.add("A client of " + nameOf(node) + " ended: " + e);
+    }
+  }
+
+  private static boolean isListening(RunningNode node) {
+    var url = URI.create(node.s3Url());
+    try (var _ = new Socket(url.getHost(), url.getPort())) {
+      return true;
+    } catch (IOException _) {
+      return false;
+    }
+  }
+
+  /// Returns whether the outcome is known.
+  private boolean sendRequest(RunningNode node, Random random) {
+    var key = "set-" + keySet + "/" + random.nextInt(KEYS);
+    int choice = random.nextInt(20);
+    var operation =
+        choice < 9
+            ? get(node, key)
+            : choice < 17 ? put(node, key, choice >= 13) : delete(node, key);
+    return operation.outcome() != Outcome.UNKNOWN;
+  }
+
+  private KeyOperation get(RunningNode node, String key) {
+    return record(
+        node,
+        key,
+        Kind.GET,
+        ANY,
+        ABSENT,
+        store -> new Response(Outcome.SUCCEEDED, valueOf(key, store.find(bucket, key))));
+  }
+
+  private KeyOperation put(RunningNode node, String key, boolean conditional) {
+    long value = lastValue.incrementAndGet();
+    var body = RequestBody.fromBytes(contentOf(value));
+    var request = PutObjectRequest.builder().bucket(bucket).key(key);
+    var recent = recentVersions.get(key);
+    long expected = ANY;
+    if (conditional && recent == null) {
+      request.ifNoneMatch("*");
+      expected = ABSENT;
+    } else if (conditional && recent != null) {
+      request.ifMatch(recent.etag());
+      expected = recent.value();
+    }
+    return record(
+        node,
+        key,
+        Kind.PUT,
+        expected,
+        value,
+        store -> {
+          try {
+            var etag = store.client().putObject(request.build(), body).eTag();
+            recentVersions.put(key, new Version(value, etag));
+            return new Response(Outcome.SUCCEEDED, value);
+          } catch (S3Exception e) {
+            // If-Match on a missing key yields 404.
+            if (e.statusCode() == 412 || e.statusCode() == 404) {
+              return new Response(Outcome.REJECTED, value);
+            }
+            throw e;
+          }
         });
   }
 
-  /// Stops the clients, prints what they saw and reads every key through each of the nodes.
+  private KeyOperation delete(RunningNode node, String key) {
+    return record(
+        node,
+        key,
+        Kind.DELETE,
+        ANY,
+        ABSENT,
+        store -> {
+          recentVersions.remove(key);
+          store.client().deleteObject(b -> b.bucket(bucket).key(key));
+          return new Response(Outcome.SUCCEEDED, ABSENT);
+        });
+  }
+
+  private interface Request {
+    Response send(NodeS3Client store);
+  }
+
+  private KeyOperation record(
+      RunningNode node, String key, Kind kind, long expected, long value, Request request) {
+    var store = storeOf(node);
+    long startNanos = System.nanoTime();
+    Response response;
+    try {
+      response = request.send(store);
+    } catch (SdkException e) {
+      System.err.printf("%s %s through %s failed: %s%n", kind, key, nameOf(node), e.getMessage());
+      response = new Response(Outcome.UNKNOWN, value);
+    }
+    var operation =
+        new KeyOperation(
+            nameOf(node),
+            kind,
+            expected,
+            response.value(),
+            response.outcome(),
+            startNanos,
+            System.nanoTime());
+    histories.computeIfAbsent(key, _ -> new ConcurrentLinkedQueue<>()).add(operation);
+    return operation;
+  }
+
+  private static String nameOf(RunningNode node) {
+    return node.data().getFileName().toString();
+  }
+
+  private static byte[] contentOf(long value) {
+    var bytes = NodeS3Client.randomBytes(value, SIZES.get(Math.floorMod(value, SIZES.size())));
+    return ByteBuffer.wrap(bytes).putLong(value).array();
+  }
+
+  private long valueOf(String key, byte @Nullable [] content) {
+    if (content == null) {
+      return ABSENT;
+    }
+    long value = ByteBuffer.wrap(content).getLong();
+    if (!Arrays.equals(content, contentOf(value))) {
+      violations.add(key + " had content that no client wrote");
+    }
+    return value;
+  }
+
+  private Stream<KeyOperation> operations() {
+    return histories.values().stream().flatMap(Queue::stream);
+  }
+
+  /// Waits until further requests of each kind have succeeded.
+  void awaitProgress() {
+    long sinceNanos = System.nanoTime();
+    await("client progress")
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> {
+          var succeeded =
+              operations()
+                  .filter(op -> op.startNanos() > sinceNanos && op.outcome() == Outcome.SUCCEEDED)
+                  .collect(Collectors.groupingBy(KeyOperation::kind, Collectors.counting()));
+          assertThat(succeeded.getOrDefault(Kind.GET, 0L)).isGreaterThanOrEqualTo(9);
+          assertThat(succeeded.getOrDefault(Kind.PUT, 0L)).isGreaterThanOrEqualTo(12);
+          assertThat(succeeded.getOrDefault(Kind.DELETE, 0L)).isGreaterThanOrEqualTo(3);
+        });
+  }
+
+  /// Describes the requests that have ended since the given time, except for those to one node.
+  String describeSince(long sinceNanos, String excludedNode) {
+    var recent =
+        operations()
+            .filter(op -> op.endNanos() > sinceNanos && !op.node().equals(excludedNode))
+            .toList();
+    return Arrays.stream(Kind.values())
+        .map(kind -> describe(kind, recent, sinceNanos))
+        .collect(Collectors.joining("; "));
+  }
+
+  private static String describe(Kind kind, List<KeyOperation> operations, long sinceNanos) {
+    var ofKind = operations.stream().filter(op -> op.kind() == kind).toList();
+    var durations =
+        ofKind.stream().mapToLong(op -> op.endNanos() - op.startNanos()).summaryStatistics();
+    var failures =
+        ofKind.stream()
+            .filter(op -> op.outcome() == Outcome.UNKNOWN)
+            .mapToLong(op -> op.endNanos() - sinceNanos)
+            .summaryStatistics();
+    return "%d %s, slowest %.1f s, %d failed%s"
+        .formatted(
+            ofKind.size(),
+            kind,
+            Math.max(0, durations.getMax()) / 1e9,
+            failures.getCount(),
+            failures.getCount() == 0 ? "" : " until %.1f s".formatted(failures.getMax() / 1e9));
+  }
+
+  /// Stops the clients, prints what they saw, reads every key through each of the nodes and checks
+  /// the histories.
   void stopAndVerify(String fault, List<RunningNode> nodes) {
-    close();
-    System.err.printf("%s: reads %s; writes %s; deletes %s%n", fault, reads, writes, deletes);
+    stop();
+    long firstNanos = operations().mapToLong(KeyOperation::startNanos).min().orElseThrow();
+    System.err.println(fault + ": " + describeSince(firstNanos, ""));
     for (var node : nodes) {
-      try (var store = new NodeS3Client(node.s3Url())) {
-        for (var client : clients) {
-          for (int index = 0; index < KEYS_PER_CLIENT; index++) {
-            client.check(index, store.find(bucket, client.key(index)));
-          }
-        }
+      for (var key : histories.keySet()) {
+        assertThat(get(node, key).outcome())
+            .as("final read of %s through %s", key, nameOf(node))
+            .isEqualTo(Outcome.SUCCEEDED);
       }
     }
+    histories.forEach((key, history) -> check(key, List.copyOf(history)));
     assertThat(violations).isEmpty();
+  }
+
+  private void check(String key, List<KeyOperation> history) {
+    LinearizabilityChecker.findViolation(history)
+        .ifPresent(violation ->
+            violations.add(
+                "%s is not linearizable at %s. History:%n%s"
+                    .formatted(
+                        key,
+                        violation,
+                        history.stream()
+                            .filter(op -> op.startNanos() <= violation.endNanos())
+                            .sorted(Comparator.comparingLong(KeyOperation::startNanos))
+                            .map(KeyOperation::toString)
+                            .collect(Collectors.joining("\n")))));
+  }
+
+  private void stop() {
+    stopped = true;
+    await("clients stopping")
+        .atMost(TIMEOUT)
+        .until(() -> threads.stream().noneMatch(Thread::isAlive));
   }
 
   @Override
   public void close() {
-    stopped = true;
-    await("clients stopping")
-        .atMost(TIMEOUT)
-        .until(() -> clients.stream().noneMatch(client -> client.thread.isAlive()));
+    stop();
+    storesByUrl.values().forEach(NodeS3Client::close);
   }
 }

@@ -188,8 +188,7 @@ class ClusterIT {
   @Test
   void pausedNodeLosesItsLeasesAndRejoins() throws Exception {
     var victim = cluster.leaseHolder("journal");
-    var survivors = cluster.nodesExcept(victim);
-    try (var clients = ClusterClients.start("paused", survivors)) {
+    try (var clients = ClusterClients.start("paused", cluster.nodesExcept())) {
       cluster.node(victim).freeze();
       try {
         cluster.awaitTakeoverFrom(victim);

@@ -149,6 +149,16 @@ final class RunningCluster implements AutoCloseable {
     return node;
   }
 
+  List<String> names() {
+    return List.copyOf(nodes.keySet());
+  }
+
+  /// Stops tracking a node that is lost for good.
+  void forget(String name) {
+    node(name).close();
+    nodes.remove(name);
+  }
+
   List<RunningNode> nodesExcept(String... excluded) {
     return nodes.keySet().stream()
         .filter(name -> !List.of(excluded).contains(name))

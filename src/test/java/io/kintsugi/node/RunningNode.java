@@ -70,7 +70,7 @@ public final class RunningNode implements AutoCloseable {
   private CompletableFuture<String[]> ready = new CompletableFuture<>();
   private Process process;
   private String httpUrl = "";
-  private String s3Url = "";
+  private volatile String s3Url = "";
 
   private RunningNode(
       Path data, List<String> commandPrefix, List<String> flags, String... options) {
