@@ -1,6 +1,7 @@
 package io.kintsugi.catalog;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.catalog.CatalogDispatcher.Mode;
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
@@ -12,6 +13,7 @@ import io.kintsugi.catalog.changelog.VerdictFollower;
 import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.cluster.NodeRepository;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.catalog.db.CatalogRollbackDetector.CommittedVersion;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
 import io.kintsugi.catalog.federation.TreeRepository;
@@ -139,6 +141,11 @@ public final class CatalogVerticle extends VerticleBase {
   private static final Map<String, String> CLUSTER_SETTINGS =
       Map.of("idle_in_transaction_session_timeout", "8s");
 
+  /// The last column tells whether change `$1` is something other than the commit of version `$2`.
+  private static final String CHECK_CONNECTION =
+      "SELECT seq, pg_is_in_recovery(), EXISTS (SELECT FROM change c WHERE c.seq = $1"
+          + " AND strpos(c.body::text, $2) = 0) FROM change_sequence";
+
   private static final int DEFAULT_POOL_SIZE = 8;
 
   /// Commit batches run serially.
@@ -220,9 +227,8 @@ public final class CatalogVerticle extends VerticleBase {
   /// connection to a standby is terminated so that the next one can reach the primary.
   private void checkNewConnection(SqlConnection connection) {
     var watermark = rollbackDetector.watermark();
-    connection
-        .query("SELECT seq, pg_is_in_recovery() FROM change_sequence")
-        .execute()
+    var version = requireNonNullElse(rollbackDetector.newestVersion(), new CommittedVersion(0, ""));
+    Database.run(connection, CHECK_CONNECTION, version.seq(), version.versionId())
         .compose(rows -> {
           var row = rows.iterator().next();
           if (row.getBoolean(1)) {
@@ -230,6 +236,9 @@ public final class CatalogVerticle extends VerticleBase {
             return connection.query("SELECT pg_terminate_backend(pg_backend_pid())").execute();
           }
           rollbackDetector.checkDatabaseSeq(row.getLong(0), watermark);
+          if (row.getBoolean(2)) {
+            rollbackDetector.onChangeReplaced(version.seq(), watermark);
+          }
           return Future.succeededFuture();
         })
         .onComplete(_ -> connection.close());

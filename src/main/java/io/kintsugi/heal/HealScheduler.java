@@ -146,6 +146,9 @@ final class HealScheduler {
     outages.start();
     rebalancer.start();
     throttle.start();
+    if (env.bus().isClustered()) {
+      throttle.shareWithOtherNodes();
+    }
   }
 
   Future<Void> stop() {

@@ -43,7 +43,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.UnaryOperator;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,7 +61,11 @@ final class JournalCoordinator {
 
   private static final Duration CHECK_RETRY_DELAY = Duration.ofSeconds(1);
 
+  /// How long a rebuild request waits for the comparison that follows a rollback.
+  private static final Duration RECHECK_WAIT = Duration.ofSeconds(3);
+
   private final RuntimeEnvironment env;
+  private final long epoch;
   private final KeyRing keys;
   private final JournalDivergenceDetector divergenceDetector;
   private final JournalReplicator replicator;
@@ -75,12 +79,16 @@ final class JournalCoordinator {
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
   private Set<String> uncheckedOrigins = Set.of();
 
+  /// Incomplete while it is unknown whether a rolled-back catalog has also diverged.
+  private Future<Void> rollbackRecheck = Future.succeededFuture();
+
   private boolean verdictReached;
   private boolean rechecking;
   private boolean maintaining;
   private boolean originsChanged;
 
-  JournalCoordinator(RuntimeEnvironment env, KeyRing keys, long snapshotBytes) {
+  JournalCoordinator(RuntimeEnvironment env, long epoch, KeyRing keys, long snapshotBytes) {
+    this.epoch = epoch;
     this.env = env;
     this.keys = keys;
     divergenceDetector = new JournalDivergenceDetector(env, keys);
@@ -91,18 +99,11 @@ final class JournalCoordinator {
 
   /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
-    if (!env.bus().isClustered()) {
-      return checkConsistency();
-    }
     // The origins may not show a rollback that a node detected from its own commits.
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .map(JournalState::fence)
-        .compose(fence ->
-            checkConsistency(result ->
-                result.isConsistent() && fence.code() == FenceCode.BEHIND
-                    ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
-                    : result));
+    return checkConsistency((fence, result) ->
+        env.bus().isClustered() && result.isConsistent() && fence.code() == FenceCode.BEHIND
+            ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
+            : result);
   }
 
   Future<Verdict> verdict(GetVerdict request) {
@@ -115,10 +116,11 @@ final class JournalCoordinator {
   }
 
   private Future<?> checkConsistency() {
-    return checkConsistency(result -> result);
+    return checkConsistency((_, result) -> result);
   }
 
-  private Future<?> checkConsistency(UnaryOperator<CatalogConsistencyResult> adjustResult) {
+  private Future<?> checkConsistency(
+      BiFunction<FenceState, CatalogConsistencyResult, CatalogConsistencyResult> adjustResult) {
     // Record the file sizes first, so that writes the inventory misses are detected later.
     var writerBaseline = writerDetector.check();
     var inventory = new JournalInventoryLoader(env, keys, false).load();
@@ -135,7 +137,9 @@ final class JournalCoordinator {
                       CatalogConsistencyResult.evaluate(
                           state.result(), inventory.result(), comparison);
                   return applyResult(
-                      state.result(), inventory.result(), adjustResult.apply(result));
+                      state.result(),
+                      inventory.result(),
+                      adjustResult.apply(state.result().fence(), result));
                 }));
   }
 
@@ -258,20 +262,23 @@ final class JournalCoordinator {
     fenceAfterRollback(failure.text());
   }
 
+  /// Every node learns the state BEHIND at once, so that it outlasts a move of the journal.
   private void fenceAfterRollback(String reason) {
     replicator.pause();
     var behind = new CatalogConsistencyResult(FenceCode.BEHIND, reason, null);
-    consistency = new CatalogConsistencyResult(FenceCode.UNEXAMINED, reason, null);
-    setFence(consistency).onComplete(_ -> recheckAfterRollback(behind));
+    var rechecked = Promise.<Void>promise();
+    rollbackRecheck = rechecked.future();
+    setFence(behind).onComplete(_ -> recheckAfterRollback(behind, rechecked));
   }
 
-  private void recheckAfterRollback(CatalogConsistencyResult fallback) {
-    checkConsistency(result -> result.isConsistent() ? fallback : result)
+  private void recheckAfterRollback(CatalogConsistencyResult fallback, Promise<Void> rechecked) {
+    checkConsistency((_, result) -> result.isConsistent() ? fallback : result)
+        .onSuccess(_ -> rechecked.complete())
         .onFailure(cause -> {
           LOG.warn(
               "Catalog consistency check failed, retrying error={}",
               KintsugiException.from(cause).text());
-          env.after(CHECK_RETRY_DELAY, () -> recheckAfterRollback(fallback));
+          env.after(CHECK_RETRY_DELAY, () -> recheckAfterRollback(fallback, rechecked));
         });
   }
 
@@ -426,6 +433,10 @@ final class JournalCoordinator {
   }
 
   Future<JournalView> rebuild(StartRebuild request) {
+    return waitAtMost(RECHECK_WAIT, rollbackRecheck).compose(_ -> startRebuild(request));
+  }
+
+  private Future<JournalView> startRebuild(StartRebuild request) {
     var running = rebuilder;
     if (running != null && !running.hasEnded()) {
       throw KintsugiException.of(
@@ -434,7 +445,7 @@ final class JournalCoordinator {
     if (!request.dryRun()) {
       requireRebuildable(request);
     }
-    var newRebuilder = new CatalogRebuilder(env, keys, request);
+    var newRebuilder = new CatalogRebuilder(env, epoch, keys, request);
     rebuilder = newRebuilder;
     newRebuilder
         .run(this::activateRebuiltCatalog)
@@ -455,6 +466,13 @@ final class JournalCoordinator {
   }
 
   private void requireRebuildable(StartRebuild request) {
+    if (!rollbackRecheck.isComplete()) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot rebuild yet: the catalog is still being compared with the origins. Try again"
+              + " shortly.",
+          FailureReason.REBUILD);
+    }
     switch (consistency.code()) {
       case LOST, BEHIND, REBUILDING -> {}
       case FORKED -> {

@@ -50,7 +50,9 @@ public final class JournalVerticle extends VerticleBase {
         .map(content ->
             KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip())))
         .compose(keys -> {
-          var started = new SingletonRunner(env, "journal", term -> startJournal(term, keys));
+          var started =
+              new SingletonRunner(
+                  env, CatalogJournalContract.LEASE, term -> startJournal(term, keys));
           runner = started;
           return started
               .start()
@@ -77,7 +79,7 @@ public final class JournalVerticle extends VerticleBase {
   private Future<?> startJournal(LeaseTerm env, KeyRing keys) {
     var coordinator =
         new JournalCoordinator(
-            env, keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
+            env, env.epoch(), keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
     env.onEnd(coordinator::stop);
     var bus = env.bus();
     bus.handle(JournalContract.SYNC, coordinator::sync);

@@ -160,10 +160,14 @@ public record PgConnectionConfig(
 
   /// Opens a JDBC connection with a read timeout, for short statements.
   public Connection connect() throws SQLException {
+    return connect(READ_TIMEOUT_SECONDS);
+  }
+
+  Connection connect(int readTimeoutSeconds) throws SQLException {
     var properties = new Properties();
     properties.setProperty("user", user);
     properties.setProperty("password", password);
-    properties.setProperty("socketTimeout", Integer.toString(READ_TIMEOUT_SECONDS));
+    properties.setProperty("socketTimeout", Integer.toString(readTimeoutSeconds));
     return DriverManager.getConnection(jdbcUrl(), properties);
   }
 

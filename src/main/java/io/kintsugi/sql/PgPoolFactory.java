@@ -1,6 +1,8 @@
 package io.kintsugi.sql;
 
+import io.netty.channel.ChannelPipeline;
 import io.netty.handler.timeout.IdleStateHandler;
+import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.pgclient.PgBuilder;
@@ -33,8 +35,8 @@ public final class PgPoolFactory {
 
   /// Opens a pool whose connections use the given session settings.
   ///
-  /// @param readTimeout closes a connection that receives nothing for this long. A server that
-  ///   loses power does not close its sockets, so statements would otherwise hang forever
+  /// @param readTimeout closes a connection that receives nothing for this long. It ends the
+  ///   statements that [FailoverMonitor] does not, because no other primary has appeared
   /// @param connectHandler called for each new connection; must close it to release it to the pool
   public static Pool open(
       Vertx vertx,
@@ -54,17 +56,17 @@ public final class PgPoolFactory {
             .setIdleTimeout((int) readTimeout.toMillis() * 3 / 4)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
     var builder = PgBuilder.pool().with(options);
+    var monitor = FailoverMonitor.of(vertx, address);
     if (address.otherHosts().isEmpty()) {
       builder.connectingTo(connectOptions(address, settings));
     } else {
-      var locator = new PrimaryLocator(vertx, address);
       builder.connectingTo(
-          () -> locator.locate().map(primary -> connectOptions(primary, settings)));
+          () -> monitor.locatePrimary().map(primary -> connectOptions(primary, settings)));
     }
     return builder
         .withConnectHandler(connection -> {
           setReadTimeout(connection, readTimeout);
-          connectHandler.handle(connection);
+          watchForFailover(connection, monitor).onComplete(_ -> connectHandler.handle(connection));
         })
         .using(vertx)
         .build();
@@ -77,16 +79,27 @@ public final class PgPoolFactory {
     return options;
   }
 
+  private static Future<?> watchForFailover(SqlConnection connection, FailoverMonitor monitor) {
+    return connection
+        .query(PrimaryLocator.IDENTIFY_PRIMARY)
+        .execute()
+        .onSuccess(rows -> {
+          var instanceId = rows.iterator().next().getString(0);
+          if (instanceId != null) {
+            monitor.watch(pipelineOf(connection), instanceId);
+          }
+        });
+  }
+
   /// Adds the timeout to the Netty pipeline, because the client ignores its builder's socket
   /// timeouts.
   private static void setReadTimeout(SqlConnection connection, Duration readTimeout) {
-    if (((SqlConnectionInternal) connection).unwrap().unwrap()
-        instanceof SocketConnectionBase socketConnection) {
-      socketConnection
-          .socket()
-          .channelHandlerContext()
-          .pipeline()
-          .addFirst(new IdleStateHandler(readTimeout.toMillis(), 0, 0, TimeUnit.MILLISECONDS));
-    }
+    pipelineOf(connection)
+        .addFirst(new IdleStateHandler(readTimeout.toMillis(), 0, 0, TimeUnit.MILLISECONDS));
+  }
+
+  private static ChannelPipeline pipelineOf(SqlConnection connection) {
+    var transport = (SocketConnectionBase) ((SqlConnectionInternal) connection).unwrap().unwrap();
+    return transport.socket().channelHandlerContext().pipeline();
   }
 }

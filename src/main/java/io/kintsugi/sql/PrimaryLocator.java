@@ -16,12 +16,21 @@ import org.slf4j.LoggerFactory;
 /// the last known primary first, and concurrent callers share one search. Promoting a standby and
 /// stopping the old primary are left to the database's operator.
 final class PrimaryLocator {
+  /// Returns the start time of the server, which identifies it, or null on a standby.
+  static final String IDENTIFY_PRIMARY =
+      "SELECT CASE WHEN NOT pg_is_in_recovery()"
+          + " THEN extract(epoch FROM pg_postmaster_start_time())::text END";
+
   private static final Logger LOG = LoggerFactory.getLogger(PrimaryLocator.class);
+  private static final int PROBE_TIMEOUT_SECONDS = 5;
+
+  /// @param instanceId the result of [#IDENTIFY_PRIMARY]
+  record Primary(PgConnectionConfig address, String instanceId) {}
 
   private final Vertx vertx;
   private final List<PgConnectionConfig> servers;
   private volatile PgConnectionConfig lastPrimary;
-  private @Nullable Future<PgConnectionConfig> search;
+  private @Nullable Future<Primary> search;
 
   PrimaryLocator(Vertx vertx, PgConnectionConfig address) {
     this.vertx = vertx;
@@ -30,37 +39,38 @@ final class PrimaryLocator {
   }
 
   /// Fails with a [ConnectException] if no host accepts writes.
-  synchronized Future<PgConnectionConfig> locate() {
+  synchronized Future<Primary> locate() {
     if (search == null || search.isComplete()) {
       search = vertx.executeBlocking(this::probeServers, false).map(found -> requireNonNull(found));
     }
     return search;
   }
 
-  private PgConnectionConfig probeServers() throws ConnectException {
+  private Primary probeServers() throws ConnectException {
     var candidates = new ArrayList<>(servers);
     candidates.remove(lastPrimary);
     candidates.addFirst(lastPrimary);
     for (var server : candidates) {
-      if (isPrimary(server)) {
+      var instanceId = identifyPrimary(server);
+      if (instanceId != null) {
         if (!server.equals(lastPrimary)) {
           LOG.info("Database primary found address={}", server);
           lastPrimary = server;
         }
-        return server;
+        return new Primary(server, instanceId);
       }
     }
     throw new ConnectException("None of the database hosts is a reachable primary: " + servers);
   }
 
-  private static boolean isPrimary(PgConnectionConfig server) {
-    try (var connection = server.connect();
+  private static @Nullable String identifyPrimary(PgConnectionConfig server) {
+    try (var connection = server.connect(PROBE_TIMEOUT_SECONDS);
         var statement = connection.createStatement();
-        var rows = statement.executeQuery("SELECT pg_is_in_recovery()")) {
-      return rows.next() && !rows.getBoolean(1);
+        var rows = statement.executeQuery(IDENTIFY_PRIMARY)) {
+      return rows.next() ? rows.getString(1) : null;
     } catch (SQLException e) {
       LOG.debug("Database host does not respond address={}", server, e);
-      return false;
+      return null;
     }
   }
 }

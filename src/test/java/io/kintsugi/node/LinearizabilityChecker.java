@@ -47,7 +47,8 @@ final class LinearizabilityChecker {
             .filter(op -> op.kind() != Kind.GET || op.outcome() == Outcome.SUCCEEDED)
             .sorted(Comparator.comparingLong(KeyOperation::startNanos))
             .toList();
-    operations.forEach(op -> observedValues.add(op.kind() == Kind.GET ? op.value() : op.expected()));
+    operations.forEach(
+        op -> observedValues.add(op.kind() == Kind.GET ? op.value() : op.expected()));
   }
 
   /// Returns the first operation whose response cannot be explained. The key starts out absent.

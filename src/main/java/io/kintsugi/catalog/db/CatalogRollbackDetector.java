@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// one has lost changes, and writing to it would fork its history from the journal.
 ///
 /// In a cluster, other nodes may reuse the lost sequence numbers before this process looks. The
-/// detector therefore also remembers the time of the newest change that the journal has read.
+/// detector therefore also remembers the time of the newest change that the journal has read, and
+/// the newest version that this process has committed, which the journal may not have read.
 public final class CatalogRollbackDetector {
   /// The detector's state, captured before a query because responses can arrive out of order.
   ///
@@ -20,11 +21,15 @@ public final class CatalogRollbackDetector {
   ///   generations are ignored
   public record Watermark(long seq, long generation) {}
 
+  /// A committed version and the sequence number of its change.
+  public record CommittedVersion(long seq, String versionId) {}
+
   private long generation;
   private boolean enabled;
   private long seq;
   private long newestReadSeq;
   private @Nullable Instant newestReadAt;
+  private @Nullable CommittedVersion newestVersion;
   private @Nullable String rollbackReason;
 
   /// Starts detection from the database's current state.
@@ -39,6 +44,7 @@ public final class CatalogRollbackDetector {
     enabled = false;
     seq = 0;
     newestReadSeq = 0;
+    newestVersion = null;
     rollbackReason = null;
   }
 
@@ -50,6 +56,29 @@ public final class CatalogRollbackDetector {
   public void recordCommit(long committedSeq, Watermark before) {
     if (enabled && before.generation() == generation) {
       seq = Math.max(seq, committedSeq);
+    }
+  }
+
+  /// Like [#recordCommit], and remembers the version if it is the newest.
+  public void recordVersion(CommittedVersion version, Watermark before) {
+    recordCommit(version.seq(), before);
+    if (enabled
+        && before.generation() == generation
+        && (newestVersion == null || version.seq() > newestVersion.seq())) {
+      newestVersion = version;
+    }
+  }
+
+  public @Nullable CommittedVersion newestVersion() {
+    return newestVersion;
+  }
+
+  /// Records that the database has another change under a sequence number than the committed one.
+  public void onChangeReplaced(long changeSeq, Watermark before) {
+    if (enabled && before.generation() == generation && rollbackReason == null) {
+      rollbackReason =
+          "the database was rolled back while in use: change %d was replaced by another"
+              .formatted(changeSeq);
     }
   }
 
@@ -77,9 +106,7 @@ public final class CatalogRollbackDetector {
       newestReadSeq = changeSeq;
       newestReadAt = at;
     } else if (changeSeq == newestReadSeq && !at.equals(newestReadAt)) {
-      rollbackReason =
-          "the database was rolled back while in use: change %d was replaced by another"
-              .formatted(changeSeq);
+      onChangeReplaced(changeSeq, before);
     }
   }
 

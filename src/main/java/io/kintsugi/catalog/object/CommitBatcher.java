@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.catalog.db.CatalogRollbackDetector.CommittedVersion;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
@@ -162,7 +163,8 @@ public final class CommitBatcher {
     switch (outcome) {
       case Outcome.Success(var committed) -> {
         // Until the commit is journaled, only this process can detect its rollback.
-        db.rollbackDetector().recordCommit(committed.seq(), watermark);
+        db.rollbackDetector()
+            .recordVersion(new CommittedVersion(committed.seq(), committed.versionId()), watermark);
         commit.promise.complete(committed);
       }
       case Outcome.Rejected(var failure) -> commit.promise.fail(failure);

@@ -6,6 +6,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
@@ -28,6 +29,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Function;
 
 /// Rebuilds the catalog from the journal and the shards on the origins. Each step is one
 /// transaction and the change sequence number records the progress, so an interrupted rebuild can
@@ -124,11 +126,38 @@ public final class CatalogRebuildRepository {
     this.changeLog = changeLog;
   }
 
+  /// Runs a step unless another node has taken over the journal, and delays a takeover until the
+  /// step has ended. The fence is not enough: a node that was paused still believes it is fenced
+  /// after another has finished the rebuild. A lease that expired without a takeover is accepted.
+  static <T> Future<T> inRebuildTransaction(
+      Database db, long epoch, Function<SqlConnection, Future<T>> step) {
+    return db.inTransaction(tx ->
+        Database.run(
+                tx,
+                "SELECT epoch FROM lease WHERE name = $1 FOR KEY SHARE",
+                CatalogJournalContract.LEASE)
+            .compose(rows -> {
+              long current =
+                  rows.size() == 0
+                      ? CatalogJournalContract.NO_EPOCH
+                      : rows.iterator().next().getLong(0);
+              if (current != epoch) {
+                throw CatalogErrors.conflict(
+                    FailureReason.LEASE,
+                    "Cannot continue the rebuild: another node has taken over the journal");
+              }
+              return step.apply(tx);
+            }));
+  }
+
   public Future<JournalState> begin(BeginRebuild request) {
     fence.requireFenced();
-    return db.inTransaction(tx ->
-            Database.run(tx, "INSERT INTO rebuild DEFAULT VALUES ON CONFLICT DO NOTHING")
-                .compose(_ -> request.fromEmpty() ? truncate(tx) : Future.succeededFuture()))
+    return inRebuildTransaction(
+            db,
+            request.epoch(),
+            tx ->
+                Database.run(tx, "INSERT INTO rebuild DEFAULT VALUES ON CONFLICT DO NOTHING")
+                    .compose(_ -> request.fromEmpty() ? truncate(tx) : Future.succeededFuture()))
         .compose(_ -> changeLog.getState(new GetJournalState()));
   }
 
@@ -140,18 +169,22 @@ public final class CatalogRebuildRepository {
 
   public Future<ReplayResult> replay(ReplayChanges request) {
     fence.requireFenced();
-    return db.inTransaction(tx ->
-        Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE")
-            .compose(rows -> {
-              long lastSeq = rows.iterator().next().getLong(0);
-              var unapplied = request.changes().stream().filter(c -> c.seq() > lastSeq).toList();
-              requireNoGap(lastSeq, unapplied, request.acceptGap());
-              return unapplied.isEmpty()
-                  ? Future.succeededFuture(new ReplayResult(lastSeq))
-                  : new ChangeReplayer(tx)
-                      .apply(unapplied)
-                      .map(_ -> new ReplayResult(unapplied.getLast().seq()));
-            }));
+    return inRebuildTransaction(
+        db,
+        request.epoch(),
+        tx ->
+            Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE")
+                .compose(rows -> {
+                  long lastSeq = rows.iterator().next().getLong(0);
+                  var unapplied =
+                      request.changes().stream().filter(c -> c.seq() > lastSeq).toList();
+                  requireNoGap(lastSeq, unapplied, request.acceptGap());
+                  return unapplied.isEmpty()
+                      ? Future.succeededFuture(new ReplayResult(lastSeq))
+                      : new ChangeReplayer(tx)
+                          .apply(unapplied)
+                          .map(_ -> new ReplayResult(unapplied.getLast().seq()));
+                }));
   }
 
   private static void requireNoGap(long lastSeq, List<Change> changes, boolean acceptGap) {
@@ -192,18 +225,22 @@ public final class CatalogRebuildRepository {
 
   public Future<ImportResult> importVersion(ImportVersion request) {
     fence.requireFenced();
-    return db.inTransaction(tx -> new UnjournaledVersionImporter(tx, request).run());
+    return inRebuildTransaction(
+        db, request.epoch(), tx -> new UnjournaledVersionImporter(tx, request).run());
   }
 
   public Future<CatalogContents> finish(FinishRebuild request) {
     fence.requireFenced();
-    return db.inTransaction(tx ->
-            Future.all(
-                Database.run(tx, CLOSE_SESSIONS),
-                Database.run(tx, ENQUEUE_MISSED_SHARDS),
-                Database.run(tx, RESET_BUCKET_SEQUENCE),
-                Database.run(tx, TRUNCATE_BEFORE_GAP),
-                Database.run(tx, "DELETE FROM rebuild")))
+    return inRebuildTransaction(
+            db,
+            request.epoch(),
+            tx ->
+                Future.all(
+                    Database.run(tx, CLOSE_SESSIONS),
+                    Database.run(tx, ENQUEUE_MISSED_SHARDS),
+                    Database.run(tx, RESET_BUCKET_SEQUENCE),
+                    Database.run(tx, TRUNCATE_BEFORE_GAP),
+                    Database.run(tx, "DELETE FROM rebuild")))
         .compose(_ -> db.query("ANALYZE version, object, segment, location"))
         .compose(_ -> countContents());
   }

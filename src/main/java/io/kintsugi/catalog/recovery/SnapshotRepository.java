@@ -169,14 +169,17 @@ public final class SnapshotRepository {
       byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
     }
     var seq = request.seq();
-    return db.inTransaction(tx -> {
-      Future<?> chain = Future.succeededFuture();
-      for (var table : byTable.entrySet()) {
-        chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
-      }
-      return (seq == null ? chain : chain.compose(_ -> finishLoad(tx, seq)))
-          .map(_ -> new EmptyResponse());
-    });
+    return CatalogRebuildRepository.inRebuildTransaction(
+        db,
+        request.epoch(),
+        tx -> {
+          Future<?> chain = Future.succeededFuture();
+          for (var table : byTable.entrySet()) {
+            chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
+          }
+          return (seq == null ? chain : chain.compose(_ -> finishLoad(tx, seq)))
+              .map(_ -> new EmptyResponse());
+        });
   }
 
   /// Inserts snapshot rows, which all have the same columns, into a table.

@@ -13,6 +13,12 @@ import org.jspecify.annotations.Nullable;
 /// Catalog RPCs used by the journal to read the change log, take snapshots, fence a stale catalog
 /// and rebuild it from the origins.
 public final class CatalogJournalContract {
+  /// The name of the lease under which the journal runs.
+  public static final String LEASE = "journal";
+
+  /// The epoch of a lease that nobody has taken yet.
+  public static final long NO_EPOCH = 0;
+
   /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =
       new Topic<>("catalog.event.changes-available.v1", ChangesAvailable.class);
@@ -51,7 +57,7 @@ public final class CatalogJournalContract {
           86_400_000);
 
   /// Like all RPCs that write during a rebuild, fails with CONFLICT (`what=catalog`) unless the
-  /// catalog is fenced.
+  /// catalog is fenced, and with CONFLICT (`what=lease`) unless its `epoch` is that of [#LEASE].
   public static final RpcMethod<BeginRebuild, JournalState> BEGIN_REBUILD =
       new RpcMethod<>(
           "catalog.call.begin-rebuild.v1", BeginRebuild.class, JournalState.class, 120_000);
@@ -153,12 +159,20 @@ public final class CatalogJournalContract {
   /// Starts or resumes a rebuild.
   ///
   /// @param fromEmpty deletes the catalog's contents first
-  public record BeginRebuild(boolean fromEmpty) {}
+  public record BeginRebuild(boolean fromEmpty, long epoch) {
+    public BeginRebuild(boolean fromEmpty) {
+      this(fromEmpty, NO_EPOCH);
+    }
+  }
 
   /// Loads snapshot rows, in any order. Idempotent.
   ///
   /// @param seq the snapshot's sequence number on the last request, otherwise null
-  public record LoadSnapshot(List<SnapshotRow> rows, @Nullable Long seq) {
+  public record LoadSnapshot(List<SnapshotRow> rows, @Nullable Long seq, long epoch) {
+    public LoadSnapshot(List<SnapshotRow> rows, @Nullable Long seq) {
+      this(rows, seq, NO_EPOCH);
+    }
+
     public LoadSnapshot {
       rows = List.copyOf(rows);
     }
@@ -168,7 +182,11 @@ public final class CatalogJournalContract {
   ///
   /// @param acceptGap tolerates missing sequence numbers, which otherwise fail with CONFLICT
   ///   (`what=gap`)
-  public record ReplayChanges(List<Change> changes, boolean acceptGap) {
+  public record ReplayChanges(List<Change> changes, boolean acceptGap, long epoch) {
+    public ReplayChanges(List<Change> changes, boolean acceptGap) {
+      this(changes, acceptGap, NO_EPOCH);
+    }
+
     public ReplayChanges {
       changes = List.copyOf(changes);
     }
@@ -215,16 +233,35 @@ public final class CatalogJournalContract {
       String versionId,
       ObjectInfo info,
       List<Segment> segments,
-      Instant startedAt) {
+      Instant startedAt,
+      long epoch) {
     public ImportVersion {
       segments = List.copyOf(segments);
+    }
+
+    public ImportVersion(
+        String bucket,
+        String key,
+        String versionId,
+        ObjectInfo info,
+        List<Segment> segments,
+        Instant startedAt) {
+      this(bucket, key, versionId, info, segments, startedAt, NO_EPOCH);
+    }
+
+    public ImportVersion withEpoch(long newEpoch) {
+      return new ImportVersion(bucket, key, versionId, info, segments, startedAt, newEpoch);
     }
   }
 
   /// The result of an import; `reason` explains why the version was skipped, or is null on success.
   public record ImportResult(@Nullable String reason) {}
 
-  public record FinishRebuild() {}
+  public record FinishRebuild(long epoch) {
+    public FinishRebuild() {
+      this(NO_EPOCH);
+    }
+  }
 
   /// The last sequence number and the row counts by entity, such as `buckets`, after a rebuild.
   public record CatalogContents(long seq, Map<String, Long> counts) {

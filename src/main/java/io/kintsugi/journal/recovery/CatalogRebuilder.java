@@ -56,6 +56,7 @@ public final class CatalogRebuilder {
   private static final int REPLAY_BATCH_SIZE = 500;
 
   private final RuntimeEnvironment env;
+  private final long epoch;
   private final KeyRing keys;
   private final StartRebuild request;
   private final JournalRecordReader reader;
@@ -76,7 +77,9 @@ public final class CatalogRebuilder {
   private @Nullable Instant ended;
   private @Nullable String error;
 
-  public CatalogRebuilder(RuntimeEnvironment env, KeyRing keys, StartRebuild request) {
+  /// @param epoch that of the journal's lease
+  public CatalogRebuilder(RuntimeEnvironment env, long epoch, KeyRing keys, StartRebuild request) {
+    this.epoch = epoch;
     this.env = env;
     this.keys = keys;
     this.request = request;
@@ -236,7 +239,7 @@ public final class CatalogRebuilder {
   /// Applies the plan and returns the restored membership. That may name further origins, because
   /// membership files lag behind the journal and older versions did not write them.
   private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
-    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty());
+    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), epoch);
     return env.bus()
         .request(CatalogJournalContract.BEGIN_REBUILD, begin)
         .compose(_ -> loadSnapshot(plan))
@@ -266,11 +269,11 @@ public final class CatalogRebuilder {
                 : membershipStore.publish(membership))
         .compose(_ -> {
           phase = RebuildPhase.ADOPTING;
-          return new UnjournaledVersionFinder(env, keys).adopt(adopted, notAdopted);
+          return new UnjournaledVersionFinder(env, epoch, keys).adopt(adopted, notAdopted);
         })
         .compose(_ -> {
           phase = RebuildPhase.FINISHING;
-          return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild());
+          return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(epoch));
         })
         .map(contents -> {
           counts = contents.counts();
@@ -294,7 +297,7 @@ public final class CatalogRebuilder {
 
   private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
     return env.bus()
-        .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq));
+        .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, epoch));
   }
 
   private Future<?> replay(RecordLocation record) {
@@ -318,7 +321,7 @@ public final class CatalogRebuilder {
     return env.bus()
         .request(
             CatalogJournalContract.REPLAY_CHANGES,
-            new ReplayChanges(changes.subList(from, to), request.acceptGap()))
+            new ReplayChanges(changes.subList(from, to), request.acceptGap(), epoch))
         .compose(replayed -> {
           seq = replayed.seq();
           return replay(changes, to);

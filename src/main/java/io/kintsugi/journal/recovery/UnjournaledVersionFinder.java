@@ -32,12 +32,14 @@ final class UnjournaledVersionFinder {
   private static final int REQUEST_BATCH_SIZE = 5_000;
 
   private final RuntimeEnvironment env;
+  private final long epoch;
   private final RecoveryFooterReader footerReader;
   private final Map<String, List<StoredShard>> unknownWrites = new TreeMap<>();
   private final Map<String, List<VerifiedShard>> versions = new TreeMap<>();
   private int unfinished;
 
-  UnjournaledVersionFinder(RuntimeEnvironment env, KeyRing keys) {
+  UnjournaledVersionFinder(RuntimeEnvironment env, long epoch, KeyRing keys) {
+    this.epoch = epoch;
     this.env = env;
     footerReader = new RecoveryFooterReader(env, keys);
   }
@@ -149,7 +151,7 @@ final class UnjournaledVersionFinder {
       return Future.succeededFuture();
     }
     return env.bus()
-        .request(CatalogJournalContract.IMPORT_VERSION, version)
+        .request(CatalogJournalContract.IMPORT_VERSION, version.withEpoch(epoch))
         .onSuccess(response -> {
           if (response.reason() == null) {
             adopted.add(result.name());

@@ -110,6 +110,14 @@ public final class HedgedReadController {
     return tracker != null && tracker.isSlow(env.nanos());
   }
 
+  /// Returns whether both origins are reached through the same other node of a cluster.
+  boolean shareRemoteNode(String originId, String otherOriginId) {
+    var first = origins.find(originId);
+    var second = origins.find(otherOriginId);
+    var node = first == null ? null : first.node();
+    return node != null && !node.equals(env.node()) && second != null && node.equals(second.node());
+  }
+
   HedgeDecision decide(int k, int pendingReads, int requestedReads) {
     var originIds = origins.ids();
     int impairedOrigins =

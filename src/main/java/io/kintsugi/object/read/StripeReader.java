@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -136,9 +137,22 @@ final class StripeReader {
     if (replaced.contains(replica)) {
       return ReadSourceSelection.Preference.LATE;
     }
-    return replica.isSuspect() || rating.poor()
+    return replica.isSuspect() || rating.poor() || isOnSilentNode(replica)
         ? ReadSourceSelection.Preference.POOR
         : ReadSourceSelection.Preference.GOOD;
+  }
+
+  /// A paused node delays all its disks, so a late read should not be replaced by another one on
+  /// the same node. Otherwise each of them would be waited for in turn.
+  private boolean isOnSilentNode(ShardReplica replica) {
+    if (replaced.isEmpty() || requests.containsKey(replica)) {
+      return false;
+    }
+    var originId = replica.location().originId();
+    Predicate<ShardReplica> onSameNode =
+        other -> hedging.shareRemoteNode(originId, other.location().originId());
+    return replaced.stream().anyMatch(onSameNode)
+        && arrived.keySet().stream().noneMatch(onSameNode);
   }
 
   private void readOrDecode(

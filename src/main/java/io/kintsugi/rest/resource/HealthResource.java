@@ -252,8 +252,7 @@ public final class HealthResource {
                     response -> component.withWarning(unrecoverableWarning(response.value()))));
     var gc = checkSubsystem("gc", GcContract.STATUS);
     var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
-    var journal =
-        checkSubsystem("journal", JournalContract.STATUS).map(ComponentHealth::asCritical);
+    var journal = checkSubsystem("journal", JournalContract.STATUS).map(this::describeJournal);
     var trees = checkSubsystem("federation", TreeMaintenanceContract.STATUS);
     var catalog =
         checkCritical(
@@ -289,6 +288,19 @@ public final class HealthResource {
                     origins.result()),
                 node.result().value(),
                 policies.result().value()));
+  }
+
+  /// A journal that is moving degrades a cluster, but a load balancer must keep sending requests.
+  private ComponentHealth describeJournal(ComponentHealth journal) {
+    return env.bus().isClustered() && journal.condition() == ComponentHealth.Condition.UNKNOWN
+        ? new ComponentHealth(
+            journal.name(),
+            RunState.FAILED,
+            ComponentHealth.Condition.DEGRADED,
+            journal.lastCheck(),
+            "no reachable node runs the journal: PUTs succeed and are journaled later; deletes,"
+                + " multipart uploads and bucket changes wait")
+        : journal.asCritical();
   }
 
   /// An idle healer does not imply health: it may have given up on some segments.
