@@ -12,16 +12,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -116,6 +123,40 @@ class DatabaseRollbackIT {
     assertThat(catalog.expectFailure(READ_CHANGES, next).detail("what")).isEqualTo("behind");
     assertThat(catalog.expectFailure(FIND_OBJECT, new FindObject(BUCKET, "early", null)).text())
         .contains("is fenced");
+  }
+
+  /// While no node runs the journal, only the writer knows of a commit.
+  @Test
+  void newConnectionDetectsLostCommitAfterItsSequenceNumberWasReused() {
+    catalog.call(SET_FENCE, UNFENCE);
+    long lostSeq = catalog.put(session, BUCKET, "unjournaled").seq();
+    terminateConnections();
+    var early = new FindObject(BUCKET, "early", null);
+    assertThat(catalog.call(FIND_OBJECT, early).key()).isEqualTo("early");
+
+    catalog.sql("UPDATE change SET body = '{}' WHERE seq = " + lostSeq);
+    terminateConnections();
+    assertThat(catalog.expectFailure(FIND_OBJECT, early).text()).contains("replaced by another");
+  }
+
+  @Test
+  void rebuildStepsOfFormerJournalNodeAreRejected() {
+    catalog.call(SET_FENCE, new SetFence(FenceCode.BEHIND, "a backup was restored", null));
+    catalog.sql("INSERT INTO lease VALUES ('journal', 'other/1', 8, now())");
+    var version =
+        new ImportVersion(BUCKET, "k", "", CatalogFixture.info(0, ""), List.of(), Instant.EPOCH, 7);
+    assertThat(
+            List.of(
+                catalog.expectFailure(BEGIN_REBUILD, new BeginRebuild(true, 7)),
+                catalog.expectFailure(
+                    CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(List.of(), 99L, 7)),
+                catalog.expectFailure(
+                    CatalogJournalContract.REPLAY_CHANGES, new ReplayChanges(List.of(), false, 7)),
+                catalog.expectFailure(CatalogJournalContract.IMPORT_VERSION, version),
+                catalog.expectFailure(FINISH_REBUILD, new FinishRebuild(7))))
+        .allMatch(failure -> failure.is(FailureReason.LEASE));
+    assertThat(seq()).isEqualTo(restoredSeq);
+    assertThat(catalog.call(BEGIN_REBUILD, new BeginRebuild(true, 8)).seq()).isZero();
   }
 
   @Test

@@ -64,6 +64,11 @@ class DatabaseStandbyIT {
               .actualPort();
     }
 
+    /// Drops all requests on the existing connections, like a host that has lost power.
+    void silenceExisting() {
+      sockets.forEach(socket -> socket.handler(_ -> {}));
+    }
+
     void switchTo(PgConnectionConfig next, boolean closeExisting) {
       target = next;
       if (closeExisting) {
@@ -79,8 +84,7 @@ class DatabaseStandbyIT {
   }
 
   @Test
-  void standbyIsRejectedWithoutFencingAndPrimaryIsUsedAgain(@TempDir Path directory)
-      throws Exception {
+  void standbyIsRejectedUntilItReplacesSilentPrimary(@TempDir Path directory) throws Exception {
     var first = directory.resolve("first");
     var second = directory.resolve("second");
     TestPostgres.installTemplate(first);
@@ -110,6 +114,16 @@ class DatabaseStandbyIT {
         proxy.switchTo(primary.address(), false);
         assertThat(catalog.call(COMMIT_OBJECT, late).versionId()).isEqualTo(late.versionId());
         assertThat(catalog.call(FIND_OBJECT, early).versionId()).isNotNull();
+
+        // The read timeouts are longer than that of the request. The standby was never connected
+        // to the primary, so the node that reaches it must find that it has lost changes.
+        try (var connection = standby.address().connect();
+            var statement = connection.createStatement()) {
+          statement.execute("SELECT pg_promote()");
+        }
+        proxy.silenceExisting();
+        proxy.switchTo(standby.address(), false);
+        assertThat(catalog.expectFailure(FIND_OBJECT, early).text()).contains("is fenced");
       }
     } finally {
       standby.stop();

@@ -241,6 +241,7 @@ class JournalVerticleTest {
     sync();
     catalog.rollBackTo(4);
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
+    assertThat(catalog.fenceStates).doesNotContain(FenceCode.UNEXAMINED);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);

@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.object.read.HedgeDecision;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
@@ -80,6 +81,19 @@ class HedgedReadTest extends ObjectTestBase {
     int readsBefore = slow.reads.get();
     read(6);
     assertThat(slow.reads.get()).isEqualTo(readsBefore);
+  }
+
+  @Test
+  void lateReadIsNotReplacedByAnotherOnTheSamePausedNode() throws Exception {
+    // Shard 3 is the first choice for replacing a data shard.
+    for (int shard : List.of(1, 3)) {
+      originOf(shard).node = "paused";
+      originOf(shard).fault = Fault.READ_HANGS;
+    }
+    redeploy(new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 1_000, 131_072, 2_000));
+    read(1);
+    assertThat(originOf(1).reads.get()).isPositive();
+    assertThat(originOf(3).reads.get()).isZero();
   }
 
   @Test

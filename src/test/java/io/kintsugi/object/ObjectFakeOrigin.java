@@ -85,6 +85,7 @@ final class ObjectFakeOrigin {
 
   final AtomicLong sentBytes = new AtomicLong();
   volatile Fault fault = Fault.NONE;
+  volatile @Nullable String node;
   volatile boolean selectable = true;
   volatile @Nullable String group;
 
@@ -147,25 +148,26 @@ final class ObjectFakeOrigin {
 
   OriginState state() {
     return new OriginState(
-        id,
-        OriginKind.LOCAL,
-        "/" + id,
-        id,
-        100,
-        health,
-        MarkerState.OURS,
-        incarnation,
-        true,
-        1,
-        1,
-        1,
-        1,
-        1,
-        0,
-        Instant.EPOCH,
-        null,
-        null,
-        List.of());
+            id,
+            OriginKind.LOCAL,
+            "/" + id,
+            id,
+            100,
+            health,
+            MarkerState.OURS,
+            incarnation,
+            true,
+            1,
+            1,
+            1,
+            1,
+            1,
+            0,
+            Instant.EPOCH,
+            null,
+            null,
+            List.of())
+        .withHost(node, null);
   }
 
   private Future<ShardWritten> write(WriteShard write) {
