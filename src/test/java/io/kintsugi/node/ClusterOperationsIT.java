@@ -102,6 +102,10 @@ class ClusterOperationsIT {
         cluster.addWithVerticles("healer", 0, "heal");
         assertThat(rest.deepScanIssues()).isEmpty();
         assertThat(cluster.leaseHolder("heal-planner")).isEqualTo("healer");
+
+        cluster.node("storage").terminate();
+        assertThat(rest.get("/status/health").at("/subsystems/journal/error_message").asText())
+            .contains("no reachable node runs the journal");
       }
     }
   }
