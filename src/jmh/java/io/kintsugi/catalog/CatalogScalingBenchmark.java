@@ -30,6 +30,7 @@ import io.kintsugi.sql.SchemaMigrator;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -65,10 +66,12 @@ public final class CatalogScalingBenchmark {
       """;
 
   private final CatalogFixture catalog;
+  private final Path directory;
   private final int objects;
   private final String session;
 
-  private CatalogScalingBenchmark(CatalogFixture catalog, int objects) {
+  private CatalogScalingBenchmark(CatalogFixture catalog, Path directory, int objects) {
+    this.directory = directory;
     this.catalog = catalog;
     this.objects = objects;
     session = catalog.openSession();
@@ -89,7 +92,7 @@ public final class CatalogScalingBenchmark {
       }
       var server = EmbeddedPgServer.start(directory);
       try (var catalog = new CatalogFixture(server.address(), new JsonObject())) {
-        new CatalogScalingBenchmark(catalog, objects).run(parts);
+        new CatalogScalingBenchmark(catalog, directory, objects).run(parts);
       } finally {
         server.stop();
       }
@@ -311,15 +314,37 @@ public final class CatalogScalingBenchmark {
     }
   }
 
-  private void measureReports() {
+  private void measureReports() throws IOException {
     measureOnce("usage by origin", CatalogRegistryContract.COUNT_USAGE, new CountUsage());
     measureOnce("durability report", CatalogContract.GET_DURABILITY, new GetDurability());
   }
 
-  private <Q extends Record> void measureOnce(String name, RpcMethod<Q, ?> method, Q request) {
+  /// Also prints CPU times, which depend less on other load than the duration of a long query.
+  private <Q extends Record> void measureOnce(String name, RpcMethod<Q, ?> method, Q request)
+      throws IOException {
     long startNanos = System.nanoTime();
+    double databaseSeconds = databaseCpuSeconds();
+    double nodeSeconds = cpuSeconds(ProcessHandle.current());
     catalog.bus.request(method, request, Duration.ofHours(6).toMillis()).await();
-    System.out.printf("%-26s %.1f s%n", name, (System.nanoTime() - startNanos) / 1e9);
+    System.out.printf(
+        "%-26s %.1f s; CPU: database %.1f s, node %.1f s%n",
+        name,
+        (System.nanoTime() - startNanos) / 1e9,
+        databaseCpuSeconds() - databaseSeconds,
+        cpuSeconds(ProcessHandle.current()) - nodeSeconds);
+  }
+
+  private double databaseCpuSeconds() throws IOException {
+    var pid = Files.readAllLines(directory.resolve("postgres/data/postmaster.pid")).getFirst();
+    var postmaster = ProcessHandle.of(Long.parseLong(pid)).orElseThrow();
+    // Fields 16 and 17 count the clock ticks of children that have exited.
+    var stat = Files.readString(Path.of("/proc", pid, "stat")).split(" ", -1);
+    return (Long.parseLong(stat[15]) + Long.parseLong(stat[16])) / 100.0
+        + postmaster.children().mapToDouble(CatalogScalingBenchmark::cpuSeconds).sum();
+  }
+
+  private static double cpuSeconds(ProcessHandle process) {
+    return process.info().totalCpuDuration().orElse(Duration.ZERO).toMillis() / 1e3;
   }
 
   /// Creates a small object next to a random existing key.
