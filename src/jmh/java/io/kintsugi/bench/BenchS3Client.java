@@ -70,6 +70,16 @@ final class BenchS3Client {
     return send(signed(method, path, query).method(method, publisher)).body();
   }
 
+  void putPolicy(String bucket, String policy) throws Exception {
+    var request =
+        signed("PUT", "/" + bucket, "policy=").PUT(HttpRequest.BodyPublishers.ofString(policy));
+    var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() != 204) {
+      throw new IllegalStateException(
+          "Cannot set the policy of " + bucket + ": " + response.body());
+    }
+  }
+
   /// Uploads the parts of a multipart upload sequentially.
   void putParts(String path, int parts, IntFunction<HttpRequest.BodyPublisher> body)
       throws Exception {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.RestAccessRule.GrantRequired;
 import io.kintsugi.rest.RestAccessRule.Open;
 import io.kintsugi.rest.RestAccessRule.PermissionRequired;
@@ -46,12 +47,17 @@ public final class RestAccessControl {
 
   private final TokenAuthenticator authenticator;
   private final AuditRecorder audit;
+  private final RestBucketPolicyCheck bucketPolicies;
   private final Map<String, RestAccessRule> rules = new HashMap<>();
 
   public RestAccessControl(
-      TokenAuthenticator authenticator, AuditRecorder audit, Iterable<ApiOperation> operations) {
+      RuntimeEnvironment env,
+      TokenAuthenticator authenticator,
+      AuditRecorder audit,
+      Iterable<ApiOperation> operations) {
     this.authenticator = authenticator;
     this.audit = audit;
+    bucketPolicies = new RestBucketPolicyCheck(env);
     operations.forEach(operation -> rules.put(operation.id(), RestAccessRule.of(operation)));
   }
 
@@ -71,11 +77,18 @@ public final class RestAccessControl {
           authenticated.compose(principal -> {
             var name = blockStore ? Principal.BLOCK_STORE : context.pathParam("name");
             AccessPolicy.require(principal, level, requireNonNull(name));
-            return Future.succeededFuture();
+            return blockStore
+                ? Future.succeededFuture()
+                : bucketPolicies.load(context, principal, name);
           });
       case PermissionRequired _ ->
           authenticated.compose(_ -> authorize(callerOf(context), operation));
     };
+  }
+
+  /// Throws FORBIDDEN if the policy of the bucket denies a validated request.
+  void requireNotDenied(RoutingContext context, ApiOperation operation, RestRequest request) {
+    bucketPolicies.require(context, operation, request);
   }
 
   private static Caller callerOf(RoutingContext context) {

@@ -192,6 +192,7 @@ final class RestRequestPipeline {
     RestRequest request;
     try {
       request = new RestRequest(context, operation, route.bodyType());
+      accessControl.requireNotDenied(context, operation, request);
     } catch (KintsugiException failure) {
       failDispatch(context, route, ErrorResponse.of(failure));
       return;

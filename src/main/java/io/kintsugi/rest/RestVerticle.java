@@ -166,7 +166,8 @@ public final class RestVerticle extends VerticleBase {
       List<RestRoute> resources) {
     var authenticator = new TokenAuthenticator(vertx, env, config());
     var accessControl =
-        new RestAccessControl(authenticator, new AuditRecorder(env, "rest"), contract.operations());
+        new RestAccessControl(
+            env, authenticator, new AuditRecorder(env, "rest"), contract.operations());
     var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"), accessControl);
     var events = new EventGateway(vertx, env, authenticator, config());
     var routes = new ArrayList<>(resources);

@@ -4,14 +4,15 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.S3Authenticator;
-import io.kintsugi.s3.auth.S3Authorizer;
 import io.kintsugi.s3.auth.S3KeyResolver;
+import io.kintsugi.s3.authorization.S3AccessControl;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.s3.bucket.BucketDocuments;
 import io.kintsugi.s3.federation.TreeCopyHandlers;
 import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
 import io.kintsugi.s3.federation.TreeWriteHandlers;
+import io.kintsugi.s3.handler.BucketAccessHandlers;
 import io.kintsugi.s3.handler.BucketHandlers;
 import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.DeleteHandlers;
@@ -20,6 +21,7 @@ import io.kintsugi.s3.handler.GetHandlers;
 import io.kintsugi.s3.handler.LifecycleHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.MultipartHandlers;
+import io.kintsugi.s3.handler.ObjectAclHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.handler.VersioningHandlers;
@@ -54,6 +56,9 @@ final class S3RequestDispatcher {
   private final S3Authenticator authenticator;
   private final BucketDocumentCache documents;
   private final HttpRequestMetrics metrics;
+  private final S3AccessControl accessControl;
+  private final BucketAccessHandlers bucketAccessHandlers;
+  private final ObjectAclHandlers objectAclHandlers;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
   private final LifecycleHandlers lifecycleHandlers;
@@ -79,6 +84,9 @@ final class S3RequestDispatcher {
     this.documents = documents;
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
+    accessControl = new S3AccessControl(env, documents, federatedBuckets::contains);
+    bucketAccessHandlers = new BucketAccessHandlers(env, documents);
+    objectAclHandlers = new ObjectAclHandlers(env, new ShardedObjectSource(env));
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
     lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
@@ -146,10 +154,11 @@ final class S3RequestDispatcher {
                         exchange.setOperation(operation);
                         return loadDocuments(operation)
                             .compose(bucketDocuments -> {
-                              S3Authorizer.authorize(authenticated.principal(), operation);
-                              return route(
-                                  new S3RequestContext(exchange, authenticated, bucketDocuments),
-                                  operation);
+                              var context =
+                                  new S3RequestContext(exchange, authenticated, bucketDocuments);
+                              return accessControl
+                                  .authorize(context, operation)
+                                  .compose(_ -> route(context, operation));
                             });
                       }))
           .onFailure(exchange::fail);
@@ -168,7 +177,9 @@ final class S3RequestDispatcher {
       context.exchange().request().resume();
     }
     var bucket = operation.bucket();
-    if (bucket != null && federatedBuckets.contains(bucket)) {
+    if (bucket != null
+        && federatedBuckets.contains(bucket)
+        && !(operation instanceof S3Operation.BucketAccess)) {
       return treeHandlers.handle(context, operation);
     }
     if (operation instanceof S3Operation.CopyObject copy
@@ -211,6 +222,9 @@ final class S3RequestDispatcher {
 
   private Future<Void> handle(S3RequestContext context, S3Operation operation) {
     return switch (operation) {
+      case S3Operation.BucketAccess access -> bucketAccessHandlers.handle(context, access);
+      case S3Operation.GetObjectAcl get -> objectAclHandlers.get(context, get);
+      case S3Operation.PutObjectAcl put -> objectAclHandlers.put(context, put);
       case S3Operation.ListBuckets _ -> bucketHandlers.list(context);
       case S3Operation.CreateBucket create -> bucketHandlers.create(context, create);
       case S3Operation.HeadBucket(var bucket) -> bucketHandlers.head(context, bucket);
@@ -247,6 +261,11 @@ final class S3RequestDispatcher {
   private static boolean hasBody(S3Operation operation) {
     return operation instanceof S3Operation.PutObject
         || operation instanceof S3Operation.UploadPart
+        || operation instanceof S3Operation.PutBucketPolicy
+        || operation instanceof S3Operation.PutBucketAcl
+        || operation instanceof S3Operation.PutObjectAcl
+        || operation instanceof S3Operation.PutPublicAccessBlock
+        || operation instanceof S3Operation.PutOwnershipControls
         || operation instanceof S3Operation.PutBucketLifecycle
         || operation instanceof S3Operation.CreateBucket
         || operation instanceof S3Operation.PutBucketVersioning

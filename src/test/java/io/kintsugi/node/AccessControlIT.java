@@ -39,6 +39,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -48,6 +49,7 @@ import software.amazon.awssdk.services.s3.model.BucketAlreadyOwnedByYouException
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.OwnershipControlsRule;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests access control through REST, S3 and the CLI on a node started with `serve` (E7).
@@ -223,10 +225,11 @@ class AccessControlIT {
 
   @Test
   void everyS3OperationNeedsItsGrantLevel() {
-    var calls = s3Calls();
+    var calls = s3Calls("0".repeat(32));
     assertThat(calls.stream().map(S3Call::operation).distinct())
         .containsExactlyInAnyOrderElementsOf(
-            Stream.of(S3Operation.class.getPermittedSubclasses())
+            Stream.of(S3Operation.class.getDeclaredClasses())
+                .filter(type -> type.isRecord() && S3Operation.class.isAssignableFrom(type))
                 .map(Class::getSimpleName)
                 .filter(name -> !name.equals("ListBuckets"))
                 .toList());
@@ -251,16 +254,148 @@ class AccessControlIT {
     }
   }
 
-  private static List<S3Call> s3Calls() {
+  @Test
+  void secondUserCanReachNothingOfTheFirstByAnyOperation() {
+    cli("users", "add", "mallory");
+    var key = parseKey(cli("keys", "add", "--user=mallory", "--grant=mallorys=owner"));
+    var unsigned = AnonymousCredentialsProvider.create().resolveCredentials();
+    try (var first = s3(adminKey);
+        var second = s3(key);
+        var anonymous =
+            new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(unsigned))) {
+      first.createBucket("victim");
+      first
+          .client()
+          .putBucketVersioning(
+              r -> r.bucket("victim").versioningConfiguration(v -> v.status("Enabled")));
+      first.put("victim", "file", CONTENT);
+      var version = first.client().headObject(r -> r.bucket("victim").key("file")).versionId();
+      // The widest policy on her own bucket must not reach any other.
+      second.createBucket("mallorys");
+      second.client().putBucketPolicy(r -> r.bucket("mallorys").policy(allowEveryone("*", "*")));
+      assertThat(bucketNames(second)).containsExactly("mallorys");
+
+      for (var bucket : List.of("victim", "photos")) {
+        var upload =
+            first.client().createMultipartUpload(r -> r.bucket(bucket).key("k")).uploadId();
+        for (var intruder : List.of(second.client(), anonymous.client())) {
+          for (var call : s3Calls(upload)) {
+            assertThat(isDenied(() -> call.call().accept(intruder, bucket)))
+                .as("%s in %s", call.operation(), bucket)
+                .isTrue();
+          }
+          assertCannotUseForeignIds(intruder, bucket, upload, version);
+        }
+        assertThat(
+                first.client().listParts(r -> r.bucket(bucket).key("k").uploadId(upload)).parts())
+            .isEmpty();
+        assertThat(first.get(bucket, "file")).isEqualTo(CONTENT);
+      }
+    }
+  }
+
+  private void assertCannotUseForeignIds(
+      S3Client s3, String victim, String upload, String version) {
+    var own = "mallorys";
+    var ownUpload = s3.createMultipartUpload(r -> r.bucket(own).key("k")).uploadId();
+    List<Runnable> denied =
+        List.of(
+            () -> copy(s3, victim, own),
+            () -> copyPart(s3, victim, own, ownUpload),
+            () ->
+                s3.copyObject(r ->
+                    r.sourceBucket(victim)
+                        .sourceKey("file")
+                        .sourceVersionId(version)
+                        .destinationBucket(own)
+                        .destinationKey("new")),
+            () -> s3.getObjectAsBytes(r -> r.bucket(victim).key("file").versionId(version)),
+            () ->
+                s3.putObjectAcl(
+                    r -> r.bucket(victim).key("file").versionId(version).acl("public-read")),
+            () -> s3.deleteObject(r -> r.bucket(victim).key("file").versionId(version)));
+    assertThat(denied).allMatch(this::isDenied);
+    List<Runnable> notFound =
+        List.of(
+            () -> s3.getObjectAsBytes(r -> r.bucket(own).key("file").versionId(version)),
+            () ->
+                s3.putObjectAcl(
+                    r -> r.bucket(own).key("file").versionId(version).acl("public-read")),
+            () -> s3.listParts(r -> r.bucket(own).key("k").uploadId(upload)),
+            () ->
+                s3.uploadPart(
+                    r -> r.bucket(own).key("k").uploadId(upload).partNumber(1),
+                    RequestBody.fromBytes(CONTENT)),
+            () -> s3.abortMultipartUpload(r -> r.bucket(own).key("k").uploadId(upload)));
+    assertThat(notFound)
+        .allSatisfy(call ->
+            assertThatThrownBy(call::run)
+                .isInstanceOfSatisfying(
+                    S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(404)));
+    // Deleting a version that does not exist succeeds, and must leave the victim's version alone.
+    s3.deleteObject(r -> r.bucket(own).key("file").versionId(version));
+  }
+
+  private static String allowEveryone(String action, String resource) {
+    var statement =
+        JsonObject.of("Effect", "Allow", "Principal", "*", "Action", action, "Resource", resource);
+    return JsonObject.of("Version", "2012-10-17", "Statement", statement).encode();
+  }
+
+  private static List<S3Call> s3Calls(String upload) {
     var body = RequestBody.fromBytes(CONTENT);
-    var upload = "0".repeat(32);
     var object = ObjectIdentifier.builder().key("new").build();
     return List.of(
         new S3Call("HeadBucket", READ, (s3, b) -> s3.headBucket(r -> r.bucket(b))),
         new S3Call("GetBucketLocation", READ, (s3, b) -> s3.getBucketLocation(r -> r.bucket(b))),
         new S3Call(
             "GetBucketVersioning", READ, (s3, b) -> s3.getBucketVersioning(r -> r.bucket(b))),
-        new S3Call("GetBucketSetting", READ, (s3, b) -> s3.getBucketAcl(r -> r.bucket(b))),
+        new S3Call("GetBucketSetting", READ, (s3, b) -> s3.getBucketLogging(r -> r.bucket(b))),
+        new S3Call("GetBucketAcl", READ, (s3, b) -> s3.getBucketAcl(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketAcl", OWNER, (s3, b) -> s3.putBucketAcl(r -> r.bucket(b).acl("private"))),
+        new S3Call("GetObjectAcl", READ, (s3, b) -> s3.getObjectAcl(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "PutObjectAcl",
+            WRITE,
+            (s3, b) -> s3.putObjectAcl(r -> r.bucket(b).key("file").acl("private"))),
+        new S3Call("GetBucketPolicy", OWNER, (s3, b) -> s3.getBucketPolicy(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketPolicy", OWNER, (s3, b) -> s3.putBucketPolicy(r -> r.bucket(b).policy("{}"))),
+        new S3Call("DeleteBucketPolicy", OWNER, (s3, b) -> s3.deleteBucketPolicy(r -> r.bucket(b))),
+        new S3Call(
+            "GetBucketPolicyStatus", READ, (s3, b) -> s3.getBucketPolicyStatus(r -> r.bucket(b))),
+        new S3Call(
+            "GetPublicAccessBlock", READ, (s3, b) -> s3.getPublicAccessBlock(r -> r.bucket(b))),
+        new S3Call(
+            "PutPublicAccessBlock",
+            OWNER,
+            (s3, b) ->
+                s3.putPublicAccessBlock(r ->
+                    r.bucket(b).publicAccessBlockConfiguration(c -> c.blockPublicAcls(false)))),
+        new S3Call(
+            "DeletePublicAccessBlock",
+            OWNER,
+            (s3, b) -> s3.deletePublicAccessBlock(r -> r.bucket(b))),
+        new S3Call(
+            "GetOwnershipControls",
+            READ,
+            (s3, b) -> s3.getBucketOwnershipControls(r -> r.bucket(b))),
+        new S3Call(
+            "PutOwnershipControls",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketOwnershipControls(r ->
+                    r.bucket(b)
+                        .ownershipControls(c ->
+                            c.rules(
+                                OwnershipControlsRule.builder()
+                                    .objectOwnership("ObjectWriter")
+                                    .build())))),
+        new S3Call(
+            "DeleteOwnershipControls",
+            OWNER,
+            (s3, b) -> s3.deleteBucketOwnershipControls(r -> r.bucket(b))),
         new S3Call("ListObjectsV1", READ, (s3, b) -> s3.listObjects(r -> r.bucket(b))),
         new S3Call("ListObjectsV2", READ, (s3, b) -> s3.listObjectsV2(r -> r.bucket(b))),
         new S3Call("ListObjectVersions", READ, (s3, b) -> s3.listObjectVersions(r -> r.bucket(b))),
@@ -276,7 +411,9 @@ class AccessControlIT {
                 s3.getObjectAttributes(
                     r -> r.bucket(b).key("file").objectAttributes(ObjectAttributes.E_TAG))),
         new S3Call(
-            "GetObjectSetting", READ, (s3, b) -> s3.getObjectAcl(r -> r.bucket(b).key("file"))),
+            "GetObjectSetting",
+            READ,
+            (s3, b) -> s3.getObjectLegalHold(r -> r.bucket(b).key("file"))),
         new S3Call("PutObject", WRITE, (s3, b) -> s3.putObject(r -> r.bucket(b).key("new"), body)),
         new S3Call("CopyObject", WRITE, (s3, b) -> copy(s3, "mine", b)),
         new S3Call("DeleteObject", WRITE, (s3, b) -> s3.deleteObject(r -> r.bucket(b).key("new"))),
@@ -496,6 +633,7 @@ class AccessControlIT {
   @Order(Order.DEFAULT + 2)
   void administratorCanRebuildTheCatalogAfterTheDatabaseIsLost() throws Exception {
     var lostToken = createToken(new JsonObject()).getString("token");
+    shareSomeObjects();
     node.terminate();
     TestPostgres.remove(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
@@ -515,6 +653,29 @@ class AccessControlIT {
       assertThat(admin.get("mine", "file")).isEqualTo(CONTENT);
     }
     assertThat(node.outputLines()).filteredOn(line -> line.contains("KINTSUGI_TOKEN=")).hasSize(1);
+    try (var anonymous = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      assertThat(Stream.of("", "by-policy", "by-put", "by-update", "withdrawn"))
+          .map(name -> anonymous.get("/shared/" + name).status())
+          .containsExactly(200, 200, 200, 200, 403);
+    }
+  }
+
+  private void shareSomeObjects() {
+    try (var store = s3(adminKey)) {
+      var s3 = store.client();
+      s3.createBucket(r -> r.bucket("shared").acl("public-read"));
+      s3.putBucketPolicy(r ->
+          r.bucket("shared")
+              .policy(allowEveryone("s3:GetObject", "arn:aws:s3:::shared/by-policy")));
+      store.put("shared", "by-policy", CONTENT);
+      store.put("shared", "by-update", CONTENT);
+      for (var name : List.of("by-put", "withdrawn")) {
+        s3.putObject(
+            r -> r.bucket("shared").key(name).acl("public-read"), RequestBody.fromBytes(CONTENT));
+      }
+      s3.putObjectAcl(r -> r.bucket("shared").key("by-update").acl("public-read"));
+      s3.putObjectAcl(r -> r.bucket("shared").key("withdrawn").acl("private"));
+    }
   }
 
   private String printed(String variable) {

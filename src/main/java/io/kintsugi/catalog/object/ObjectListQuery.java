@@ -28,7 +28,10 @@ public final class ObjectListQuery {
       SELECT key, version_id, size_bytes, etag, created, false AS common,
              (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
                WHERE v.version_id = object.version_id
-                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             (SELECT v.attributes ->> 'owner' FROM version v
+               WHERE v.version_id = object.version_id
+                 AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM object
        WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
          AND key >= $2 AND (key < $3 OR $3 = '')
@@ -61,7 +64,10 @@ public final class ObjectListQuery {
              version_id, size_bytes, etag, created, at > 0 AS common,
              (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
                WHERE v.version_id = walk.version_id
-                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             (SELECT v.attributes ->> 'owner' FROM version v
+               WHERE v.version_id = walk.version_id
+                 AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM walk ORDER BY n
       """;
 
@@ -172,7 +178,8 @@ public final class ObjectListQuery {
                 row.getLong("size_bytes"),
                 row.getString("etag"),
                 row.getOffsetDateTime("created").toInstant(),
-                row.getString("storage_class")));
+                row.getString("storage_class"),
+                row.getString("owner")));
       }
     }
     return new ObjectPage(objects, prefixes, null);

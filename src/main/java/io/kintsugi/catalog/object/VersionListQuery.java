@@ -53,7 +53,8 @@ public final class VersionListQuery {
                       ELSE left(w.key, length($5) + w.at + length($6) - 1) END AS key,
                  w.at > 0 AS common, v.version_id, v.version_id = w.version_id AS latest, v.marker,
                  v.null_version, v.size_bytes, v.etag, v.created,
-                 v.headers ->> 'x-amz-storage-class' AS storage_class
+                 v.headers ->> 'x-amz-storage-class' AS storage_class,
+                 v.attributes ->> 'owner' AS owner
             FROM (SELECT * FROM walk ORDER BY n) w
             LEFT JOIN LATERAL (
               SELECT * FROM version WHERE version_id = w.version_id
@@ -195,6 +196,7 @@ public final class VersionListQuery {
         row.getLong("size_bytes"),
         row.getString("etag"),
         row.getOffsetDateTime("created").toInstant(),
-        row.getString("storage_class"));
+        row.getString("storage_class"),
+        row.getString("owner"));
   }
 }

@@ -1,11 +1,12 @@
 package io.kintsugi.contract.access;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// An authenticated caller and the rights of the credential that it presented.
+/// A caller and the rights of the credential that it presented.
 ///
 /// @param credentialId the token id or S3 access key; never a secret
 /// @param grants levels by bucket name or [#ALL_BUCKETS]
@@ -24,6 +25,9 @@ public record Principal(
   /// The name under which the block store is granted.
   public static final String BLOCK_STORE = ".blocks";
 
+  /// The caller of an S3 request without a signature. No user can have its name.
+  public static final Principal ANONYMOUS = new Principal("", "", List.of(), Map.of(), null);
+
   public Principal {
     permissions = List.copyOf(permissions);
     grants = Map.copyOf(grants);
@@ -32,6 +36,11 @@ public record Principal(
   /// Returns the built-in user with all rights.
   public static Principal administrator(String credentialId) {
     return new Principal(ADMIN_USER, credentialId, List.of(Permission.ADMIN), Map.of(), null);
+  }
+
+  @JsonIgnore
+  public boolean isAnonymous() {
+    return user.isEmpty();
   }
 
   public boolean hasExpiredAt(Instant now) {

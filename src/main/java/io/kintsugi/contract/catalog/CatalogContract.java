@@ -333,16 +333,18 @@ public final class CatalogContract {
   /// The current version of a key.
   ///
   /// @param storageClass null for the default class
+  /// @param owner the owner attribute, if the version has one
   public record ListedObject(
       String key,
       String versionId,
       long sizeBytes,
       String etag,
       Instant created,
-      @Nullable String storageClass) {
+      @Nullable String storageClass,
+      @Nullable String owner) {
     public ListedObject(
         String key, String versionId, long sizeBytes, String etag, Instant created) {
-      this(key, versionId, sizeBytes, etag, created, null);
+      this(key, versionId, sizeBytes, etag, created, null, null);
     }
   }
 
@@ -385,6 +387,7 @@ public final class CatalogContract {
   /// @param publicId see [ObjectHead]
   /// @param latest whether this is the current version of its key
   /// @param storageClass null for the default class
+  /// @param owner the owner attribute, if the version has one
   public record ListedVersion(
       String key,
       String publicId,
@@ -393,7 +396,8 @@ public final class CatalogContract {
       long sizeBytes,
       String etag,
       Instant created,
-      @Nullable String storageClass) {
+      @Nullable String storageClass,
+      @Nullable String owner) {
     public ListedVersion(
         String key,
         String publicId,
@@ -402,7 +406,7 @@ public final class CatalogContract {
         long sizeBytes,
         String etag,
         Instant created) {
-      this(key, publicId, latest, deleteMarker, sizeBytes, etag, created, null);
+      this(key, publicId, latest, deleteMarker, sizeBytes, etag, created, null, null);
     }
   }
 

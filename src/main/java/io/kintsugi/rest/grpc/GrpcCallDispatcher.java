@@ -73,7 +73,8 @@ final class GrpcCallDispatcher {
     this.authenticator = authenticator;
     this.contract = contract;
     access =
-        new RestAccessControl(authenticator, new AuditRecorder(env, "grpc"), contract.operations());
+        new RestAccessControl(
+            env, authenticator, new AuditRecorder(env, "grpc"), contract.operations());
     scans = new ScanResource(env);
     streams = new ScanProgressStreams(env);
     var health = new HealthResource(env, version);

@@ -8,7 +8,7 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// A request with a valid signature.
+/// A request with a valid signature, or with none if its principal is anonymous.
 ///
 /// @param head includes the headers that a presigned URL carried in its query
 /// @param signer computes the expected chunk signatures, or null if chunks are not signed
@@ -39,6 +39,11 @@ public record AuthenticatedRequest(
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
             ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())
             : null);
+  }
+
+  public static AuthenticatedRequest anonymous(S3RequestHead head) {
+    return new AuthenticatedRequest(
+        Principal.ANONYMOUS, head, PayloadSigningMode.withoutSigV4(head), null);
   }
 
   static S3GatewayException invalidAccessKey(String accessKey) {

@@ -1,6 +1,5 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
@@ -29,7 +28,7 @@ public final class S3Authenticator {
   public Future<AuthenticatedRequest> authenticate(
       S3RequestHead head, String rawPath, @Nullable String hostBucket) {
     if (!isSigned(head)) {
-      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
+      return Future.succeededFuture(AuthenticatedRequest.anonymous(head));
     }
     if (SigV2Signature.isUsedBy(head)) {
       requireSignatureV2();

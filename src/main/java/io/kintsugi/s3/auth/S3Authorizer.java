@@ -1,10 +1,8 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.kintsugi.web.authorization.S3Action;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,18 +17,34 @@ public final class S3Authorizer {
 
   private S3Authorizer() {}
 
-  /// Throws FORBIDDEN unless the principal may perform the operation.
-  public static void authorize(Principal principal, S3Operation operation) {
-    for (var access : requiredAccess(operation)) {
-      AccessPolicy.require(principal, access.action().level(), access.bucket());
-    }
-  }
-
   /// Returns the access to the operation's target, followed by that to the source of a copy.
   public static List<RequiredAccess> requiredAccess(S3Operation operation) {
     return switch (operation) {
       // The handler lists only the buckets that the principal can read.
       case S3Operation.ListBuckets _ -> List.of();
+      case S3Operation.GetBucketPolicy op -> bucket(S3Action.GET_BUCKET_POLICY, op.bucket());
+      case S3Operation.PutBucketPolicy op -> bucket(S3Action.PUT_BUCKET_POLICY, op.bucket());
+      case S3Operation.DeleteBucketPolicy op -> bucket(S3Action.DELETE_BUCKET_POLICY, op.bucket());
+      case S3Operation.GetBucketPolicyStatus op ->
+          bucket(S3Action.GET_BUCKET_POLICY_STATUS, op.bucket());
+      case S3Operation.GetBucketAcl op -> bucket(S3Action.GET_BUCKET_ACL, op.bucket());
+      case S3Operation.PutBucketAcl op -> bucket(S3Action.PUT_BUCKET_ACL, op.bucket());
+      case S3Operation.GetPublicAccessBlock op ->
+          bucket(S3Action.GET_PUBLIC_ACCESS_BLOCK, op.bucket());
+      case S3Operation.PutPublicAccessBlock op ->
+          bucket(S3Action.PUT_PUBLIC_ACCESS_BLOCK, op.bucket());
+      case S3Operation.DeletePublicAccessBlock op ->
+          bucket(S3Action.PUT_PUBLIC_ACCESS_BLOCK, op.bucket());
+      case S3Operation.GetOwnershipControls op ->
+          bucket(S3Action.GET_OWNERSHIP_CONTROLS, op.bucket());
+      case S3Operation.PutOwnershipControls op ->
+          bucket(S3Action.PUT_OWNERSHIP_CONTROLS, op.bucket());
+      case S3Operation.DeleteOwnershipControls op ->
+          bucket(S3Action.PUT_OWNERSHIP_CONTROLS, op.bucket());
+      case S3Operation.GetObjectAcl op ->
+          object(S3Action.GET_OBJECT_ACL, op.bucket(), op.key(), op.versionId());
+      case S3Operation.PutObjectAcl op ->
+          object(S3Action.PUT_OBJECT_ACL, op.bucket(), op.key(), op.versionId());
       case S3Operation.HeadBucket op -> bucket(S3Action.LIST_BUCKET, op.bucket());
       case S3Operation.GetBucketLocation op -> bucket(S3Action.GET_BUCKET_LOCATION, op.bucket());
       case S3Operation.GetBucketVersioning op ->
@@ -77,17 +91,12 @@ public final class S3Authorizer {
   private static S3Action readAction(S3Operation.Setting setting, boolean ofObject) {
     return switch (setting) {
       case ACCELERATE -> S3Action.GET_ACCELERATE;
-      case ACL -> ofObject ? S3Action.GET_OBJECT_ACL : S3Action.GET_BUCKET_ACL;
       case CORS -> S3Action.GET_BUCKET_CORS;
       case ENCRYPTION -> S3Action.GET_ENCRYPTION;
       case LEGAL_HOLD -> S3Action.GET_OBJECT_LEGAL_HOLD;
       case LOGGING -> S3Action.GET_BUCKET_LOGGING;
       case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;
       case OBJECT_LOCK -> S3Action.GET_OBJECT_LOCK;
-      case OWNERSHIP -> S3Action.GET_OWNERSHIP_CONTROLS;
-      case POLICY -> S3Action.GET_BUCKET_POLICY;
-      case POLICY_STATUS -> S3Action.GET_BUCKET_POLICY_STATUS;
-      case PUBLIC_ACCESS_BLOCK -> S3Action.GET_PUBLIC_ACCESS_BLOCK;
       case REPLICATION -> S3Action.GET_REPLICATION;
       case REQUEST_PAYMENT -> S3Action.GET_REQUEST_PAYMENT;
       case RETENTION -> S3Action.GET_OBJECT_RETENTION;

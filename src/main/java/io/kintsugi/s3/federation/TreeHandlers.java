@@ -7,6 +7,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.handler.BucketHandlers;
 import io.kintsugi.s3.handler.GetHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
+import io.kintsugi.s3.handler.ObjectAclHandlers;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -22,6 +23,7 @@ public final class TreeHandlers {
   private final String region;
   private final GetHandlers getHandlers;
   private final ListHandlers listHandlers;
+  private final ObjectAclHandlers aclHandlers;
   private final TreeWriteHandlers writeHandlers;
   private final TreeCopyHandlers copyHandlers;
   private final TreeMultipartHandlers multipartHandlers;
@@ -38,6 +40,7 @@ public final class TreeHandlers {
     this.copyHandlers = copyHandlers;
     this.multipartHandlers = multipartHandlers;
     getHandlers = new GetHandlers(env, new TreeObjectSource(env));
+    aclHandlers = new ObjectAclHandlers(env, new TreeObjectSource(env));
     listHandlers = new ListHandlers(env, new TreeObjectSource(env));
   }
 
@@ -67,6 +70,8 @@ public final class TreeHandlers {
                   _ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), false))
               .mapEmpty();
       case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
+      case S3Operation.GetObjectAcl get -> aclHandlers.get(context, get);
+      case S3Operation.PutObjectAcl put -> aclHandlers.putOnFile(context, put);
       case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
       case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.GetObject get -> getHandlers.get(context, get);

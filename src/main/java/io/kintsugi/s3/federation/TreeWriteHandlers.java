@@ -87,7 +87,7 @@ public final class TreeWriteHandlers {
   }
 
   Future<Void> deleteMany(S3RequestContext context, String bucket) {
-    return DeleteHandlers.readDeleteRequest(env, context)
+    return DeleteHandlers.readDeleteRequest(env, context, bucket)
         .compose(document -> {
           var entries = new LinkedHashMap<String, DeleteEntry>();
           for (var key : document.keys()) {
@@ -95,8 +95,12 @@ public final class TreeWriteHandlers {
             entries.putIfAbsent(key.key(), new DeleteEntry(key.key(), key.condition()));
           }
           return delete(bucket, List.copyOf(entries.values()))
-              .onSuccess(
-                  deleted -> context.exchange().respond(200, toXml(deleted, document.quiet())));
+              .onSuccess(deleted ->
+                  context
+                      .exchange()
+                      .respond(
+                          200,
+                          DeleteHandlers.addDenied(toXml(deleted, document.quiet()), document)));
         })
         .mapEmpty();
   }

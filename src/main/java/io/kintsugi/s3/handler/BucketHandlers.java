@@ -47,8 +47,7 @@ public final class BucketHandlers {
             _ -> env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets()))
         .onSuccess(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
-          ListResponseWriter.writeOwner(xml, "Owner");
-
+          ListResponseWriter.writeOwner(xml, "Owner", context.authenticated().principal().user());
           var creationTimes = federatedBuckets.creationTimes();
           for (var bucket : response.buckets()) {
             // Hide internal buckets. Their names start with a dot, which is invalid in S3.
@@ -67,24 +66,28 @@ public final class BucketHandlers {
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateBucket create) {
     return requireOwner(context.authenticated().principal(), create.bucket())
-        .compose(_ -> BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true))
-        .compose(document ->
-            env.bus()
-                .request(
-                    CatalogContract.CREATE_BUCKET,
-                    new CatalogContract.CreateBucket(
-                        create.bucket(),
-                        null,
-                        null,
-                        parseLocation(document),
-                        initialDocuments(context))))
+        .compose(_ -> BucketAccessHandlers.initialDocuments(env, context))
+        .compose(accessDocuments ->
+            BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+                .compose(document ->
+                    env.bus()
+                        .request(
+                            CatalogContract.CREATE_BUCKET,
+                            new CatalogContract.CreateBucket(
+                                create.bucket(),
+                                null,
+                                null,
+                                parseLocation(document),
+                                initialDocuments(context, accessDocuments)))))
         .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
   }
 
   /// Returns the documents that the headers of a CreateBucket request ask for.
-  private static Map<BucketDocumentKind, String> initialDocuments(S3RequestContext context) {
+  private static Map<BucketDocumentKind, String> initialDocuments(
+      S3RequestContext context, Map<BucketDocumentKind, String> accessDocuments) {
     var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
+    documents.putAll(accessDocuments);
     if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
     }
@@ -183,17 +186,9 @@ public final class BucketHandlers {
       return;
     }
     var xml = XmlWriter.document(document);
-    switch (setting) {
-      case ACL -> writeAcl(xml);
-      case REQUEST_PAYMENT -> xml.put("Payer", "BucketOwner");
-      default -> {}
+    if (setting == S3Operation.Setting.REQUEST_PAYMENT) {
+      xml.put("Payer", "BucketOwner");
     }
     exchange.respond(200, xml);
-  }
-
-  private static void writeAcl(XmlWriter xml) {
-    ListResponseWriter.writeOwner(xml, "Owner");
-    xml.open("AccessControlList").open("Grant").putOwnerGrantee();
-    xml.put("Permission", "FULL_CONTROL").close().close();
   }
 }

@@ -94,7 +94,7 @@ public final class CopyHandlers {
         new ObjectContract.CopyObject(
             source.bucket(),
             source.key(),
-            source.versionId(),
+            context.exchange().access().pinVersion(source.versionId()),
             condition,
             copy.bucket(),
             copy.key(),
@@ -120,7 +120,7 @@ public final class CopyHandlers {
                     new ObjectContract.CopyPart(
                         source.bucket(),
                         source.key(),
-                        source.versionId(),
+                        context.exchange().access().pinVersion(source.versionId()),
                         condition,
                         range,
                         copy.bucket(),

@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.authorization.RequestAccess;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
@@ -16,7 +17,9 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.authorization.S3Action;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -67,11 +70,13 @@ public final class DeleteHandlers {
   }
 
   public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
-    return readDeleteRequest(env, context)
+    return readDeleteRequest(env, context, bucket)
         .compose(document ->
             delete(bucket, distinct(document.keys()))
-                .onSuccess(
-                    deleted -> context.exchange().respond(200, toXml(deleted, document.quiet()))))
+                .onSuccess(deleted ->
+                    context
+                        .exchange()
+                        .respond(200, addDenied(toXml(deleted, document.quiet()), document))))
         .mapEmpty();
   }
 
@@ -119,14 +124,46 @@ public final class DeleteHandlers {
     return S3GatewayException.from(KintsugiException.of(code, "The object was not deleted."));
   }
 
-  /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum.
+  /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum, and authorizes each
+  /// of its keys.
   public static Future<XmlRequestParser.DeleteRequest> readDeleteRequest(
-      RuntimeEnvironment env, S3RequestContext context) {
+      RuntimeEnvironment env, S3RequestContext context, String bucket) {
     if (!context.hasIntegrityCheck()) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
     }
     return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(XmlRequestParser::parseDelete);
+        .map(XmlRequestParser::parseDelete)
+        .compose(document -> {
+          var access = context.exchange().access();
+          // A large policy and 1,000 long keys would occupy the event loop for too long.
+          return access.rules().hasPolicy()
+              ? env.compute(() -> authorizeKeys(access, bucket, document))
+              : Future.succeededFuture(authorizeKeys(access, bucket, document));
+        });
+  }
+
+  private static XmlRequestParser.DeleteRequest authorizeKeys(
+      RequestAccess access, String bucket, XmlRequestParser.DeleteRequest document) {
+    var allowed = new ArrayList<CatalogContract.DeleteKey>();
+    var denied = new ArrayList<CatalogContract.DeleteKey>();
+    for (var key : document.keys()) {
+      var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
+      (access.allows(action, bucket, key.key(), key.versionId()) ? allowed : denied).add(key);
+    }
+    return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), denied);
+  }
+
+  /// Adds an error to a `DeleteResult` for each key that the caller may not delete.
+  public static XmlWriter addDenied(XmlWriter xml, XmlRequestParser.DeleteRequest document) {
+    for (var key : document.denied()) {
+      xml.open("Error")
+          .put("Key", key.key())
+          .put("VersionId", key.versionId())
+          .put("Code", S3ErrorCode.ACCESS_DENIED.wireName())
+          .put("Message", S3ErrorCode.ACCESS_DENIED.defaultMessage())
+          .close();
+    }
+    return xml;
   }
 }

@@ -20,7 +20,12 @@ public final class ListHandlers {
   public Future<Void> listV1(S3RequestContext context, S3Operation.ListObjectsV1 list) {
     return objectSource
         .list(context.exchange(), list.bucket(), list.listOptions(), list.marker())
-        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV1(list, page)))
+        .onSuccess(page ->
+            context
+                .exchange()
+                .respond(
+                    200,
+                    ListResponseWriter.writeV1(list, page, context.exchange().access().rules())))
         .mapEmpty();
   }
 
@@ -29,7 +34,12 @@ public final class ListHandlers {
     var after = token == null ? list.startAfter() : ListResponseWriter.decodeToken(token);
     return objectSource
         .list(context.exchange(), list.bucket(), list.listOptions(), after)
-        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV2(list, page)))
+        .onSuccess(page ->
+            context
+                .exchange()
+                .respond(
+                    200,
+                    ListResponseWriter.writeV2(list, page, context.exchange().access().rules())))
         .mapEmpty();
   }
 
@@ -45,8 +55,13 @@ public final class ListHandlers {
                 list.keyMarker(),
                 list.versionMarker(),
                 listOptions.max()))
-        .onSuccess(
-            page -> context.exchange().respond(200, ListResponseWriter.writeVersions(list, page)))
+        .onSuccess(page ->
+            context
+                .exchange()
+                .respond(
+                    200,
+                    ListResponseWriter.writeVersions(
+                        list, page, context.exchange().access().rules())))
         .mapEmpty();
   }
 }

@@ -20,6 +20,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.authorization.BucketAccessRules;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.TreeSet;
@@ -171,12 +172,17 @@ public final class MultipartHandlers {
             CatalogMultipartContract.LIST_PARTS,
             new CatalogMultipartContract.ListParts(
                 bucket, key, list.uploadId(), list.afterNumber(), list.max()))
-        .onSuccess(parts -> context.exchange().respond(200, toXml(list, parts)))
+        .onSuccess(parts ->
+            context
+                .exchange()
+                .respond(200, toXml(list, parts, context.exchange().access().rules())))
         .mapEmpty();
   }
 
   private static XmlWriter toXml(
-      S3Operation.ListParts list, CatalogMultipartContract.PartPage parts) {
+      S3Operation.ListParts list,
+      CatalogMultipartContract.PartPage parts,
+      BucketAccessRules rules) {
     var xml =
         XmlWriter.document("ListPartsResult")
             .put("Bucket", list.bucket())
@@ -197,8 +203,7 @@ public final class MultipartHandlers {
           .put("Size", part.sizeBytes());
       ChecksumHeaders.writePart(xml, part.checksum()).close();
     }
-    ListResponseWriter.writeOwner(xml, "Initiator");
-    ListResponseWriter.writeOwner(xml, "Owner");
+    writeOwner(xml, parts.upload(), rules);
     return writeSettings(xml, parts.upload().info());
   }
 
@@ -217,12 +222,17 @@ public final class MultipartHandlers {
                 list.keyMarker(),
                 list.keyMarker() == null ? null : list.uploadIdMarker(),
                 list.listOptions().max()))
-        .onSuccess(uploads -> context.exchange().respond(200, toXml(list, uploads)))
+        .onSuccess(uploads ->
+            context
+                .exchange()
+                .respond(200, toXml(list, uploads, context.exchange().access().rules())))
         .mapEmpty();
   }
 
   private static XmlWriter toXml(
-      S3Operation.ListUploads list, CatalogMultipartContract.UploadPage uploads) {
+      S3Operation.ListUploads list,
+      CatalogMultipartContract.UploadPage uploads,
+      BucketAccessRules rules) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var marker = list.keyMarker();
@@ -244,7 +254,7 @@ public final class MultipartHandlers {
     for (var upload : uploads.uploads()) {
       var commonPrefix = commonPrefix(listOptions, upload.key());
       if (commonPrefix == null) {
-        writeUpload(xml, upload, encoded);
+        writeUpload(xml, upload, encoded, rules);
       } else {
         prefixes.add(commonPrefix);
       }
@@ -275,13 +285,22 @@ public final class MultipartHandlers {
     return index < 0 ? null : key.substring(0, index + delimiter.length());
   }
 
+  private static void writeOwner(
+      XmlWriter xml, CatalogMultipartContract.Upload upload, BucketAccessRules rules) {
+    var owner = rules.ownerOf(upload.info().attributes());
+    ListResponseWriter.writeOwner(xml, "Initiator", owner);
+    ListResponseWriter.writeOwner(xml, "Owner", owner);
+  }
+
   private static void writeUpload(
-      XmlWriter xml, CatalogMultipartContract.Upload upload, boolean encoded) {
+      XmlWriter xml,
+      CatalogMultipartContract.Upload upload,
+      boolean encoded,
+      BucketAccessRules rules) {
     xml.open("Upload")
         .put("Key", ListResponseWriter.encodeKey(upload.key(), encoded))
         .put("UploadId", upload.uploadId());
-    ListResponseWriter.writeOwner(xml, "Initiator");
-    ListResponseWriter.writeOwner(xml, "Owner");
+    writeOwner(xml, upload, rules);
     writeSettings(xml, upload.info()).put("Initiated", upload.created()).close();
   }
 }

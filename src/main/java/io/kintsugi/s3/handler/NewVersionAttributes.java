@@ -10,7 +10,7 @@ final class NewVersionAttributes {
 
   static Map<String, String> of(S3RequestContext context) {
     context.documents().requireExists();
-    var attributes = new HashMap<String, String>();
+    var attributes = new HashMap<>(context.exchange().access().newObjectAttributes());
     return attributes;
   }
 }

@@ -15,13 +15,22 @@ public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSourc
     return env.bus()
         .request(
             CatalogContract.HEAD_OBJECT,
-            new CatalogContract.HeadObject(get.bucket(), get.key(), get.versionId()));
+            new CatalogContract.HeadObject(get.bucket(), get.key(), get.versionId()))
+        .map(object -> {
+          exchange.access().requireObjectAccess(object.info().attributes());
+          return object;
+        });
   }
 
   @Override
   public Future<ObjectContract.ObjectOpened> open(
       S3Exchange exchange, ObjectContract.GetObject request) {
-    return env.bus().request(ObjectContract.GET_OBJECT, request);
+    return env.bus()
+        .request(ObjectContract.GET_OBJECT, request)
+        .map(opened -> {
+          exchange.access().requireObjectAccess(opened.info().attributes());
+          return opened;
+        });
   }
 
   @Override

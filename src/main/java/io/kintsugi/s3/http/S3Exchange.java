@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.s3.authorization.RequestAccess;
 import io.kintsugi.s3.protocol.ErrorElements;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -19,6 +20,7 @@ import io.vertx.core.http.HttpServerResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,7 @@ public final class S3Exchange {
   private final long startNanos;
   private final boolean expectsContinue;
   private @Nullable S3Operation operation;
+  private @Nullable RequestAccess access;
   private Runnable disconnectHandler = () -> {};
   private boolean continueSent;
   private boolean responseStarted;
@@ -91,6 +94,15 @@ public final class S3Exchange {
 
   public void setOperation(S3Operation parsed) {
     operation = parsed;
+  }
+
+  public void setAccess(RequestAccess requestAccess) {
+    access = requestAccess;
+  }
+
+  /// Returns the authorization of the request, which precedes every handler.
+  public RequestAccess access() {
+    return Objects.requireNonNull(access);
   }
 
   public String id() {
@@ -201,9 +213,17 @@ public final class S3Exchange {
     }
   }
 
+  public void respondJson(String document) {
+    if (tryStartResponse(200)) {
+      putHeader("Content-Type", "application/json");
+      end(document.getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
   /// Sends an S3 error, or closes the connection if object data is already being sent.
   public void fail(Throwable cause) {
-    var error = S3GatewayException.from(cause);
+    var translated = S3GatewayException.from(cause);
+    var error = access == null ? translated : access.concealMissingKey(translated);
     logServerError(error, cause);
     if (responseStarted && !disconnected && !response().ended()) {
       lateErrorStatus = error.code().status();

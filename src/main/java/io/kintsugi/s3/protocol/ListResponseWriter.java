@@ -3,6 +3,7 @@ package io.kintsugi.s3.protocol;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.Pure;
+import io.kintsugi.web.authorization.BucketAccessRules;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
@@ -13,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 public final class ListResponseWriter {
   private ListResponseWriter() {}
 
-  public static void writeOwner(XmlWriter xml, String element) {
-    xml.open(element).put("ID", XmlWriter.OWNER).put("DisplayName", XmlWriter.OWNER).close();
+  public static void writeOwner(XmlWriter xml, String element, String user) {
+    xml.open(element).put("ID", user).put("DisplayName", user).close();
   }
 
   /// URL-encodes a key or prefix if requested. A space becomes `%20`, which all clients decode.
@@ -41,7 +42,8 @@ public final class ListResponseWriter {
     }
   }
 
-  public static XmlWriter writeV1(S3Operation.ListObjectsV1 list, CatalogContract.ObjectPage page) {
+  public static XmlWriter writeV1(
+      S3Operation.ListObjectsV1 list, CatalogContract.ObjectPage page, BucketAccessRules rules) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var marker = list.marker();
@@ -52,13 +54,14 @@ public final class ListResponseWriter {
     for (var object : page.objects()) {
       xml.open("Contents");
       writeObject(xml, object, encoded);
-      writeOwner(xml, "Owner");
+      writeOwner(xml, "Owner", rules.objectOwner(object.owner()));
       xml.close();
     }
     return writePrefixes(xml, page.commonPrefixes(), encoded);
   }
 
-  public static XmlWriter writeV2(S3Operation.ListObjectsV2 list, CatalogContract.ObjectPage page) {
+  public static XmlWriter writeV2(
+      S3Operation.ListObjectsV2 list, CatalogContract.ObjectPage page, BucketAccessRules rules) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var next = page.nextAfter();
@@ -72,7 +75,7 @@ public final class ListResponseWriter {
       xml.open("Contents");
       writeObject(xml, object, encoded);
       if (list.fetchOwner()) {
-        writeOwner(xml, "Owner");
+        writeOwner(xml, "Owner", rules.objectOwner(object.owner()));
       }
       xml.close();
     }
@@ -80,7 +83,9 @@ public final class ListResponseWriter {
   }
 
   public static XmlWriter writeVersions(
-      S3Operation.ListObjectVersions list, CatalogContract.VersionPage page) {
+      S3Operation.ListObjectVersions list,
+      CatalogContract.VersionPage page,
+      BucketAccessRules rules) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var marker = list.keyMarker();
@@ -103,7 +108,7 @@ public final class ListResponseWriter {
             .put("Size", version.sizeBytes())
             .put("StorageClass", ObjectHeaders.storageClass(version.storageClass()));
       }
-      writeOwner(xml, "Owner");
+      writeOwner(xml, "Owner", rules.objectOwner(version.owner()));
       xml.close();
     }
     return writePrefixes(xml, page.commonPrefixes(), encoded);

@@ -48,8 +48,7 @@ public final class ObjectHeaders {
           "x-amz-object-lock-",
           "x-amz-copy-source-server-side-encryption",
           "x-amz-tagging",
-          "x-amz-write-offset-bytes",
-          "x-amz-grant-");
+          "x-amz-write-offset-bytes");
 
   /// The classes with immediate access. They are stored and reported, but all behave alike.
   private static final Set<String> STORAGE_CLASSES =

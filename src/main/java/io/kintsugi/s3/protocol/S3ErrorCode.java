@@ -3,6 +3,7 @@ package io.kintsugi.s3.protocol;
 /// The S3 error codes that the gateway returns, with their HTTP status and default message.
 public enum S3ErrorCode {
   ACCESS_DENIED(403, "AccessDenied", "Access Denied."),
+  ACL_NOT_SUPPORTED(400, "AccessControlListNotSupported", "The bucket does not allow ACLs."),
   AUTHORIZATION_HEADER_MALFORMED(
       400, "AuthorizationHeaderMalformed", "The authorization header you provided is invalid."),
   AUTHORIZATION_QUERY_PARAMETERS(
@@ -14,6 +15,8 @@ public enum S3ErrorCode {
       "BadDigest",
       "The Content-MD5 or checksum value that you specified did not match what the server"
           + " received."),
+  BUCKET_ALREADY_EXISTS(
+      409, "BucketAlreadyExists", "Another user has created a bucket with this name."),
   BUCKET_ALREADY_OWNED_BY_YOU(
       409,
       "BucketAlreadyOwnedByYou",
@@ -45,6 +48,10 @@ public enum S3ErrorCode {
       "InvalidAccessKeyId",
       "The AWS access key ID that you provided does not exist in our records."),
   INVALID_ARGUMENT(400, "InvalidArgument", "Invalid argument."),
+  INVALID_BUCKET_ACL_WITH_OWNERSHIP(
+      400,
+      "InvalidBucketAclWithObjectOwnership",
+      "A bucket with the ownership BucketOwnerEnforced must have a private ACL."),
   INVALID_BUCKET_NAME(400, "InvalidBucketName", "The specified bucket is not valid."),
   INVALID_DIGEST(400, "InvalidDigest", "The Content-MD5 that you specified is not valid."),
   INVALID_PART(
@@ -69,6 +76,8 @@ public enum S3ErrorCode {
   INVALID_URI(400, "InvalidURI", "The specified URI could not be parsed."),
   KEY_IS_FOLDER(409, "KeyIsFolder", "A directory with this name exists on a target origin."),
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),
+  MALFORMED_ACL(400, "MalformedACLError", "The ACL that you provided is not valid."),
+  MALFORMED_POLICY(400, "MalformedPolicy", "The policy that you provided is not valid."),
   MALFORMED_TRAILER(
       400,
       "MalformedTrailerError",
@@ -160,6 +169,11 @@ public enum S3ErrorCode {
       "SignatureDoesNotMatch",
       "The request signature that the server calculated does not match the signature that you"
           + " provided. Check your secret access key and signing method."),
+  UNEXPECTED_CONTENT(400, "UnexpectedContent", "This request does not support content."),
+  UNRESOLVABLE_GRANT_BY_EMAIL(
+      400,
+      "UnresolvableGrantByEmailAddress",
+      "No user has the email address that you provided as its name."),
   SLOW_DOWN(503, "SlowDown", "Please reduce your request rate.");
 
   private final int status;

@@ -17,6 +17,42 @@ public sealed interface S3Operation {
     return null;
   }
 
+  /// An operation on the access configuration of a bucket or tree.
+  sealed interface BucketAccess extends S3Operation {
+    @Override
+    String bucket();
+  }
+
+  record GetBucketPolicy(String bucket) implements BucketAccess {}
+
+  record PutBucketPolicy(String bucket) implements BucketAccess {}
+
+  record DeleteBucketPolicy(String bucket) implements BucketAccess {}
+
+  record GetBucketPolicyStatus(String bucket) implements BucketAccess {}
+
+  record GetBucketAcl(String bucket) implements BucketAccess {}
+
+  record PutBucketAcl(String bucket) implements BucketAccess {}
+
+  record GetPublicAccessBlock(String bucket) implements BucketAccess {}
+
+  record PutPublicAccessBlock(String bucket) implements BucketAccess {}
+
+  record DeletePublicAccessBlock(String bucket) implements BucketAccess {}
+
+  record GetOwnershipControls(String bucket) implements BucketAccess {}
+
+  record PutOwnershipControls(String bucket) implements BucketAccess {}
+
+  record DeleteOwnershipControls(String bucket) implements BucketAccess {}
+
+  record GetObjectAcl(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record PutObjectAcl(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
   record ListBuckets() implements S3Operation {}
 
   record CreateBucket(String bucket) implements S3Operation {}
@@ -117,24 +153,19 @@ public sealed interface S3Operation {
   /// or its "not configured" error.
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
-    ACL("acl", "AccessControlPolicy", null),
     CORS("cors", null, S3ErrorCode.NO_SUCH_CORS),
     ENCRYPTION("encryption", null, S3ErrorCode.NO_SUCH_ENCRYPTION),
     LEGAL_HOLD("legal-hold", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
     LOGGING("logging", "BucketLoggingStatus", null),
     NOTIFICATION("notification", "NotificationConfiguration", null),
     OBJECT_LOCK("object-lock", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK),
-    OWNERSHIP("ownershipControls", null, S3ErrorCode.NO_SUCH_OWNERSHIP_CONTROLS),
-    POLICY("policy", null, S3ErrorCode.NO_SUCH_BUCKET_POLICY),
-    POLICY_STATUS("policyStatus", null, S3ErrorCode.NO_SUCH_BUCKET_POLICY),
-    PUBLIC_ACCESS_BLOCK("publicAccessBlock", null, S3ErrorCode.NO_SUCH_PUBLIC_ACCESS_BLOCK),
     REPLICATION("replication", null, S3ErrorCode.NO_SUCH_REPLICATION),
     REQUEST_PAYMENT("requestPayment", "RequestPaymentConfiguration", null),
     RETENTION("retention", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
     TAGGING("tagging", null, S3ErrorCode.NO_SUCH_TAG_SET),
     WEBSITE("website", null, S3ErrorCode.NO_SUCH_WEBSITE);
 
-    static final List<Setting> OBJECT_SETTINGS = List.of(ACL, TAGGING, LEGAL_HOLD, RETENTION);
+    static final List<Setting> OBJECT_SETTINGS = List.of(TAGGING, LEGAL_HOLD, RETENTION);
 
     private final String param;
     private final @Nullable String rootElement;

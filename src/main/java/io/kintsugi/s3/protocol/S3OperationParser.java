@@ -92,6 +92,10 @@ public final class S3OperationParser {
 
   private static S3Operation parseBucketOperation(S3RequestHead head, String bucket) {
     var subResource = findSubResource(head);
+    var accessOperation = AccessOperationParser.parse(head.method(), subResource, bucket);
+    if (accessOperation != null) {
+      return accessOperation;
+    }
     if ("lifecycle".equals(subResource)) {
       return switch (head.method()) {
         case "GET" -> new S3Operation.GetBucketLifecycle(bucket);
@@ -194,6 +198,7 @@ public final class S3OperationParser {
               parseInt(head, "part-number-marker", 0),
               Math.min(MAX_PAGE_SIZE, parseInt(head, "max-parts", MAX_PAGE_SIZE)),
               urlEncoded(head));
+      case "acl" -> new S3Operation.GetObjectAcl(bucket, key, version);
       case "attributes" -> new S3Operation.GetObjectAttributes(bucket, key, version);
       default ->
           new S3Operation.GetObjectSetting(
@@ -203,6 +208,9 @@ public final class S3OperationParser {
 
   private static S3Operation parseObjectPut(
       S3RequestHead head, String bucket, String key, @Nullable String subResource) {
+    if ("acl".equals(subResource)) {
+      return new S3Operation.PutObjectAcl(bucket, key, parseVersionId(head));
+    }
     var source = head.header("x-amz-copy-source");
     if (subResource == null) {
       return source == null

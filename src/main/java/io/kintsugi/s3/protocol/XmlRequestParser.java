@@ -23,9 +23,18 @@ public final class XmlRequestParser {
   private static final int MAX_DEPTH = 8;
   static final XMLInputFactory FACTORY = createFactory();
 
-  public record DeleteRequest(List<CatalogContract.DeleteKey> keys, boolean quiet) {
+  /// The body of DeleteObjects.
+  ///
+  /// @param denied the keys that the caller may not delete, which are not among `keys`
+  public record DeleteRequest(
+      List<CatalogContract.DeleteKey> keys, boolean quiet, List<CatalogContract.DeleteKey> denied) {
     public DeleteRequest {
       keys = List.copyOf(keys);
+      denied = List.copyOf(denied);
+    }
+
+    public DeleteRequest(List<CatalogContract.DeleteKey> keys, boolean quiet) {
+      this(keys, quiet, List.of());
     }
   }
 

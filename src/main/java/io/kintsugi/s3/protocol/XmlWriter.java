@@ -13,9 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// references, so that keys are preserved exactly.
 @Pure
 public final class XmlWriter {
-  /// The owner reported for all buckets and objects.
-  static final String OWNER = "kintsugi";
-
   public static final String PROLOGUE = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
   private static final String NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/";
   private static final DateTimeFormatter TIME =
@@ -68,12 +65,15 @@ public final class XmlWriter {
     return this;
   }
 
-  /// Adds the owner as `Grantee`, the only element that needs attributes.
-  public XmlWriter putOwnerGrantee() {
-    text.append("<Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"")
-        .append(" xsi:type=\"CanonicalUser\">");
-    openElements.push("Grantee");
-    return put("ID", OWNER).put("DisplayName", OWNER).close();
+  /// Opens an element with an `xsi:type` attribute.
+  public XmlWriter openTyped(String element, String type) {
+    text.append('<')
+        .append(element)
+        .append(" xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"")
+        .append(type)
+        .append("\">");
+    openElements.push(element);
+    return this;
   }
 
   private void escape(String value) {

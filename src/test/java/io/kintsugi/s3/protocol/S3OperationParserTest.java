@@ -70,7 +70,7 @@ class S3OperationParserTest {
     "PUT, /b-1/k?partNumber=10001&uploadId=0123456789abcdef0123456789abcdef, INVALID_ARGUMENT",
     "GET, /b-1/k?uploadId=other, NO_SUCH_UPLOAD",
     "PUT, /b-1/k?tagging, NOT_IMPLEMENTED",
-    "PUT, /b-1/k?acl, NOT_IMPLEMENTED",
+    "DELETE, /b-1/k?acl, NOT_IMPLEMENTED",
     "POST, /b-1?versioning, NOT_IMPLEMENTED",
     "DELETE, /b-1/k?versionId=, INVALID_ARGUMENT",
     "GET, /b-1?versions&version-id-marker=null, INVALID_ARGUMENT",
@@ -133,7 +133,7 @@ class S3OperationParserTest {
     assertThat(parse("DELETE", "/b-1/k?versionId=" + ID))
         .isEqualTo(new S3Operation.DeleteObject("b-1", "k", ID));
     assertThat(parse("GET", "/b-1/k?acl&versionId=" + ID))
-        .isEqualTo(new S3Operation.GetObjectSetting("b-1", "k", ID, S3Operation.Setting.ACL));
+        .isEqualTo(new S3Operation.GetObjectAcl("b-1", "k", ID));
   }
 
   @Test

@@ -1,0 +1,112 @@
+package io.kintsugi.rest;
+
+import static io.kintsugi.web.authorization.ConditionValues.optional;
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.web.auth.AccessPolicy;
+import io.kintsugi.web.authorization.AccessRequest;
+import io.kintsugi.web.authorization.BucketAccessRules;
+import io.kintsugi.web.authorization.BucketPolicy;
+import io.kintsugi.web.authorization.BucketPolicyParser;
+import io.kintsugi.web.authorization.ConditionKeys;
+import io.kintsugi.web.authorization.ConditionValues;
+import io.kintsugi.web.authorization.HttpConditionValues;
+import io.kintsugi.web.authorization.S3Action;
+import io.vertx.core.Future;
+import io.vertx.ext.web.RoutingContext;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Applies the Deny statements of a bucket policy to the data routes, for callers other than
+/// administrators. Objects are not looked up, so a Deny that depends on tags always applies.
+///
+/// The policy is loaded before the body is read, and evaluated after validation, so that it sees
+/// the same key as the handler.
+final class RestBucketPolicyCheck {
+  private static final String POLICY_KEY = "kintsugi.bucket-policy";
+  private static final Set<String> LISTINGS = Set.of("listObjects", "listTreeFiles");
+
+  private final RuntimeEnvironment env;
+
+  RestBucketPolicyCheck(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  Future<Void> load(RoutingContext context, Principal principal, String bucket) {
+    if (AccessPolicy.allows(principal, Permission.ADMIN)) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
+        .<Void>map(stored -> {
+          var text = stored.documents().get(BucketDocumentKind.POLICY);
+          if (text != null) {
+            context.put(POLICY_KEY, BucketPolicyParser.parse(bucket, text));
+          }
+          return null;
+        })
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+
+  /// Throws FORBIDDEN if the policy that [#load] found denies the request.
+  void require(RoutingContext context, ApiOperation operation, RestRequest request) {
+    BucketPolicy policy = context.get(POLICY_KEY);
+    if (policy == null) {
+      return;
+    }
+    boolean lists = LISTINGS.contains(operation.id());
+    var action =
+        switch (operation.method()) {
+          case "GET" -> lists ? S3Action.LIST_BUCKET : S3Action.GET_OBJECT;
+          case "DELETE" -> S3Action.DELETE_OBJECT;
+          default -> S3Action.PUT_OBJECT;
+        };
+    var access =
+        new AccessRequest(
+            requireNonNull(request.principal()),
+            action,
+            request.bucket(),
+            lists ? null : request.query(query -> query.requiredText("key")),
+            conditionValues(request, lists));
+    if (!BucketAccessRules.of(null, policy, null, null).decide(access, null).isAllowed()) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "The bucket policy denies " + action.policyName() + " in " + access.bucket());
+    }
+  }
+
+  private ConditionValues conditionValues(RestRequest request, boolean lists) {
+    var http = new HttpConditionValues(request.http(), env.clock().instant());
+    return key ->
+        switch (key) {
+          case ConditionKeys.PREFIX -> optional(lists ? queryText(request, "prefix") : null);
+          case ConditionKeys.DELIMITER -> optional(lists ? queryText(request, "delimiter") : null);
+          case ConditionKeys.MAX_KEYS ->
+              optional(
+                  lists
+                      ? request.<String>query(q -> Integer.toString(q.requiredInt("limit")))
+                      : null);
+          case ConditionKeys.IF_MATCH -> optional(request.header("If-Match"));
+          case ConditionKeys.IF_NONE_MATCH -> optional(request.header("If-None-Match"));
+          default -> http.get(key);
+        };
+  }
+
+  private static @Nullable String queryText(RestRequest request, String name) {
+    return request.query(query -> Optional.ofNullable(query.text(name))).orElse(null);
+  }
+}

@@ -1,0 +1,202 @@
+package io.kintsugi.s3.authorization;
+
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
+import io.kintsugi.s3.protocol.CopySource;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.web.authorization.AccessDecision;
+import io.kintsugi.web.authorization.AccessRequest;
+import io.kintsugi.web.authorization.BucketAccessRules;
+import io.kintsugi.web.authorization.HttpConditionValues;
+import io.kintsugi.web.authorization.S3Action;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The authorization of one S3 request. [S3AccessControl] makes the first decision; handlers use
+/// this class for what is only known later, such as the keys in a body or the version being read.
+public final class RequestAccess {
+  /// An action and the rules of the bucket that it applies to.
+  record Check(RequiredAccess access, BucketAccessRules rules) {}
+
+  private final Principal principal;
+  private final S3RequestHead head;
+  private final S3Operation operation;
+  private final HttpConditionValues http;
+  private final BucketAccessRules rules;
+
+  /// The check for the existing object that the request refers to, which is the source of a copy.
+  private @Nullable Check objectCheck;
+
+  // Both are set only if the decision depended on the object. A tree file has no version.
+  private @Nullable String authorizedVersionId;
+  private @Nullable Map<String, String> authorizedAttributes;
+  private Map<String, String> newObjectAttributes = Map.of();
+
+  RequestAccess(
+      Principal principal,
+      S3RequestHead head,
+      S3Operation operation,
+      HttpConditionValues http,
+      BucketAccessRules rules) {
+    this.principal = principal;
+    this.head = head;
+    this.operation = operation;
+    this.http = http;
+    this.rules = rules;
+  }
+
+  /// Returns the rules of the bucket that the request addresses.
+  public BucketAccessRules rules() {
+    return rules;
+  }
+
+  /// Returns the owner and ACL attributes for the object that the request creates.
+  public Map<String, String> newObjectAttributes() {
+    return newObjectAttributes;
+  }
+
+  /// Decides on a further action in the bucket that the request addresses.
+  public boolean allows(S3Action action, String bucket, String key, @Nullable String versionId) {
+    var check = new Check(new RequiredAccess(action, bucket, key, versionId), rules);
+    return decide(check, authorizedAttributes, null).isAllowed();
+  }
+
+  /// Decides on a further action on the object that the request reads.
+  public boolean allowsOnObject(S3Action action, Map<String, String> attributes) {
+    if (objectCheck == null) {
+      return false;
+    }
+    var read = objectCheck.access();
+    var access =
+        new RequiredAccess(
+            action.forVersion(read.versionId()), read.bucket(), read.key(), read.versionId());
+    return decide(new Check(access, objectCheck.rules()), attributes, null).isAllowed();
+  }
+
+  /// Repeats a decision that depended on the object for the version that is about to be served,
+  /// because the object may have been replaced since. Throws AccessDenied.
+  public void requireObjectAccess(Map<String, String> attributes) {
+    if (objectCheck != null && authorizedAttributes != null) {
+      require(objectCheck, decide(objectCheck, attributes, null));
+    }
+  }
+
+  /// Returns the version to act on: the one that was authorized if the decision depended on the
+  /// object, and otherwise the requested one.
+  public @Nullable String pinVersion(@Nullable String requestedVersionId) {
+    return authorizedVersionId == null ? requestedVersionId : authorizedVersionId;
+  }
+
+  /// Repeats the decision with the tags in the request body. Throws AccessDenied.
+  public void requireWithTags(Map<String, String> tags) {
+    requireWithBody(new S3ConditionValues.BodyValues(tags, null, null, null));
+  }
+
+  /// Repeats the decision with the lock settings in the request body. Throws AccessDenied.
+  public void requireWithLock(
+      @Nullable String mode, @Nullable String retainUntil, @Nullable String legalHold) {
+    requireWithBody(new S3ConditionValues.BodyValues(Map.of(), mode, retainUntil, legalHold));
+  }
+
+  private void requireWithBody(S3ConditionValues.BodyValues body) {
+    if (objectCheck != null) {
+      require(objectCheck, decide(objectCheck, authorizedAttributes, body));
+    }
+  }
+
+  /// Replaces "not found" with AccessDenied for a caller who may not list the key.
+  public S3GatewayException concealMissingKey(S3GatewayException error) {
+    boolean missing =
+        error.code() == S3ErrorCode.NO_SUCH_KEY
+            || error.code() == S3ErrorCode.NO_SUCH_VERSION
+            || error.elements().containsKey(S3GatewayException.DELETE_MARKER);
+    return !missing || mayListKey() ? error : S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
+  }
+
+  boolean mayListKey() {
+    if (objectCheck == null) {
+      return true;
+    }
+    var object = objectCheck.access();
+    var listing = new RequiredAccess(S3Action.LIST_BUCKET, object.bucket(), object.key(), null);
+    var values = new S3ConditionValues(http, head, operation, listing, null);
+    var request = new AccessRequest(principal, S3Action.LIST_BUCKET, object.bucket(), null, values);
+    try {
+      return objectCheck.rules().decide(request, null).isAllowed();
+    } catch (RuntimeException _) {
+      // A condition value that cannot be evaluated must not keep the error from being sent.
+      return false;
+    }
+  }
+
+  AccessDecision decide(Check check, @Nullable Map<String, String> attributes) {
+    return decide(check, attributes, null);
+  }
+
+  private AccessDecision decide(
+      Check check,
+      @Nullable Map<String, String> attributes,
+      S3ConditionValues.@Nullable BodyValues body) {
+    return check.rules().decide(toRequest(check.access(), body), attributes);
+  }
+
+  AccessRequest toRequest(RequiredAccess access, S3ConditionValues.@Nullable BodyValues body) {
+    return new AccessRequest(
+        principal,
+        access.action(),
+        access.bucket(),
+        access.key(),
+        new S3ConditionValues(http, head, operation, access, body));
+  }
+
+  boolean setsTags(RequiredAccess access) {
+    return !new S3ConditionValues(http, head, operation, access, null).tags().isEmpty();
+  }
+
+  void setObjectCheck(Check check) {
+    objectCheck = check;
+  }
+
+  void setAuthorizedVersion(@Nullable String versionId, Map<String, String> attributes) {
+    authorizedVersionId = versionId;
+    authorizedAttributes = attributes;
+  }
+
+  void setNewObjectAttributes(Map<String, String> attributes) {
+    newObjectAttributes = Map.copyOf(attributes);
+  }
+
+  /// Throws AccessDenied, with the reason, unless the decision allows the action. The message does
+  /// not reveal whether the bucket or the object exists.
+  void require(Check check, AccessDecision decision) {
+    if (decision.isAllowed()) {
+      return;
+    }
+    var access = check.access();
+    var action = access.action().policyName() + " in " + access.bucket();
+    boolean granted = BucketAccessRules.DEFAULT.decide(toRequest(access, null), null).isAllowed();
+    throw S3GatewayException.of(
+        S3ErrorCode.ACCESS_DENIED,
+        granted
+            ? "The bucket policy denies " + action + "."
+            : "Access denied: %s requires the grant %s, or a policy or ACL that allows it."
+                .formatted(action, access.action().level().label()));
+  }
+
+  static boolean createsObject(S3Operation operation) {
+    return operation instanceof S3Operation.PutObject
+        || operation instanceof S3Operation.CopyObject
+        || operation instanceof S3Operation.CreateUpload;
+  }
+
+  static @Nullable CopySource copySource(S3Operation operation) {
+    return switch (operation) {
+      case S3Operation.CopyObject copy -> copy.source();
+      case S3Operation.UploadPartCopy copy -> copy.source();
+      default -> null;
+    };
+  }
+}

@@ -1,0 +1,191 @@
+package io.kintsugi.s3.authorization;
+
+import static io.kintsugi.web.authorization.ConditionValues.optional;
+
+import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.web.authorization.ConditionKeys;
+import io.kintsugi.web.authorization.ConditionValues;
+import io.kintsugi.web.authorization.HttpConditionValues;
+import io.kintsugi.web.authorization.S3Action;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The condition values of an S3 request, for one of the actions that it needs.
+///
+/// A header has a value only for the operations that act on it, and in the form in which they read
+/// it. Otherwise a client could meet a condition with a header that has no effect, or evade one
+/// with another spelling.
+///
+/// @param body the values that the request body supplies, or null until it has been read
+record S3ConditionValues(
+    HttpConditionValues http,
+    S3RequestHead head,
+    S3Operation operation,
+    RequiredAccess access,
+    @Nullable BodyValues body)
+    implements ConditionValues {
+  private static final String LOCK_PREFIX = "s3:object-lock-";
+
+  /// The tags and the object lock settings that a request sets.
+  record BodyValues(
+      Map<String, String> tags,
+      @Nullable String lockMode,
+      @Nullable String retainUntil,
+      @Nullable String legalHold) {}
+
+  @Override
+  public List<String> get(String key) {
+    if (ConditionKeys.CREATION_HEADERS.contains(key)) {
+      return optional(usesHeader(key) ? head.header(key.substring("s3:".length())) : null);
+    }
+    if (key.startsWith(ConditionKeys.REQUEST_TAG_PREFIX)) {
+      return optional(tags().get(key.substring(ConditionKeys.REQUEST_TAG_PREFIX.length())));
+    }
+    return switch (key) {
+      case ConditionKeys.REQUEST_TAG_KEYS -> List.copyOf(tags().keySet());
+      case ConditionKeys.PREFIX -> listParameter("prefix");
+      case ConditionKeys.DELIMITER -> listParameter("delimiter");
+      case ConditionKeys.MAX_KEYS -> listParameter("max-keys");
+      case ConditionKeys.VERSION_ID -> optional(access.versionId());
+      case ConditionKeys.COPY_SOURCE -> optional(copySource());
+      case ConditionKeys.METADATA_DIRECTIVE -> optional(directive("x-amz-metadata-directive"));
+      case ConditionKeys.IF_MATCH -> optional(head.header("if-match"));
+      case ConditionKeys.IF_NONE_MATCH -> optional(head.header("if-none-match"));
+      case ConditionKeys.CONTENT_SHA256 -> optional(head.header("x-amz-content-sha256"));
+      case ConditionKeys.LOCK_MODE -> optional(lock().lockMode());
+      case ConditionKeys.LOCK_RETAIN_UNTIL -> optional(lock().retainUntil());
+      case ConditionKeys.LOCK_REMAINING_DAYS -> optional(remainingDays(lock().retainUntil()));
+      case ConditionKeys.LOCK_LEGAL_HOLD -> optional(lock().legalHold());
+      default -> http.get(key);
+    };
+  }
+
+  @Override
+  public boolean isCheckedElsewhere(String key) {
+    boolean tagOrLock =
+        key.startsWith(ConditionKeys.REQUEST_TAG_PREFIX)
+            || key.equals(ConditionKeys.REQUEST_TAG_KEYS)
+            || key.startsWith(LOCK_PREFIX);
+    boolean precondition =
+        key.equals(ConditionKeys.IF_MATCH) || key.equals(ConditionKeys.IF_NONE_MATCH);
+    boolean fixedAtCreation = tagOrLock || ConditionKeys.CREATION_HEADERS.contains(key);
+    if (isCopySource()) {
+      return false;
+    }
+    return switch (operation) {
+      case S3Operation.CreateUpload _ -> precondition;
+      case S3Operation.UploadPart _, S3Operation.UploadPartCopy _ ->
+          precondition || fixedAtCreation;
+      case S3Operation.CompleteUpload _ -> fixedAtCreation;
+      default -> tagOrLock && body == null && hasValuesInBody();
+    };
+  }
+
+  /// The handlers of these operations repeat the decision once they have read the body.
+  private boolean hasValuesInBody() {
+    return switch (access.action()) {
+      case PUT_OBJECT_TAGGING,
+          PUT_OBJECT_VERSION_TAGGING,
+          PUT_OBJECT_RETENTION,
+          PUT_OBJECT_LEGAL_HOLD ->
+          !createsObject();
+      default -> false;
+    };
+  }
+
+  private boolean isCopySource() {
+    return RequestAccess.copySource(operation) != null
+        && (access.action() == S3Action.GET_OBJECT
+            || access.action() == S3Action.GET_OBJECT_VERSION);
+  }
+
+  private boolean createsObject() {
+    return RequestAccess.createsObject(operation) && !isCopySource();
+  }
+
+  private boolean usesHeader(String key) {
+    boolean setsAcl =
+        operation instanceof S3Operation.PutBucketAcl
+            || operation instanceof S3Operation.PutObjectAcl;
+    return createsObject() || (setsAcl && (key.endsWith("-acl") || key.contains("-grant-")));
+  }
+
+  /// The listing that decides whether a missing key is revealed has that key as its prefix.
+  private List<String> listParameter(String name) {
+    boolean lists =
+        operation instanceof S3Operation.ListObjectsV1
+            || operation instanceof S3Operation.ListObjectsV2
+            || operation instanceof S3Operation.ListObjectVersions
+            || operation instanceof S3Operation.ListUploads;
+    if (lists) {
+      return optional(head.param(name));
+    }
+    return optional(
+        name.equals("prefix") && access.action() == S3Action.LIST_BUCKET ? access.key() : null);
+  }
+
+  private @Nullable String copySource() {
+    var source = RequestAccess.copySource(operation);
+    return source == null ? null : source.bucket() + "/" + source.key();
+  }
+
+  private @Nullable String directive(String header) {
+    var value = operation instanceof S3Operation.CopyObject ? head.header(header) : null;
+    return value == null ? null : value.toUpperCase(Locale.ROOT);
+  }
+
+  Map<String, String> tags() {
+    if (body != null) {
+      return body.tags();
+    }
+    boolean inherited =
+        operation instanceof S3Operation.CopyObject
+            && !"REPLACE".equals(directive("x-amz-tagging-directive"));
+    return createsObject() && !inherited ? headerTags() : Map.of();
+  }
+
+  private Map<String, String> headerTags() {
+    var query = head.header("x-amz-tagging");
+    return query == null
+        ? Map.of()
+        : S3RequestHead.parse("GET", "/?" + query, List.of()).params().stream()
+            .collect(
+                java.util.stream.Collectors.toMap(
+                    S3RequestHead.Param::name, S3RequestHead.Param::value, (first, _) -> first));
+  }
+
+  private BodyValues lock() {
+    if (body != null) {
+      return body;
+    }
+    return createsObject()
+        ? new BodyValues(
+            Map.of(),
+            head.header("x-amz-object-lock-mode"),
+            head.header("x-amz-object-lock-retain-until-date"),
+            head.header("x-amz-object-lock-legal-hold"))
+        : new BodyValues(Map.of(), null, null, null);
+  }
+
+  /// Rounds up. The handler refuses a date that cannot be parsed.
+  private @Nullable String remainingDays(@Nullable String retainUntil) {
+    try {
+      Instant until = retainUntil == null ? null : OffsetDateTime.parse(retainUntil).toInstant();
+      return until == null
+          ? null
+          : Long.toString(
+              Math.ceilDiv(
+                  Duration.between(http.now(), until).toSeconds(), Duration.ofDays(1).toSeconds()));
+    } catch (DateTimeParseException _) {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,477 @@
+package io.kintsugi.node;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.kintsugi.rest.RestTestClient;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
+import software.amazon.awssdk.services.s3.model.DeletedObject;
+import software.amazon.awssdk.services.s3.model.Grant;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.OwnershipControlsRule;
+import software.amazon.awssdk.services.s3.model.PublicAccessBlockConfiguration;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Error;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+
+/// Tests bucket policies, ACLs and anonymous access on a node. Ann's key has the owner grant for
+/// all buckets, and Bob's key has no grant.
+@ExtendWith(NodeLogs.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class BucketAuthorizationIT {
+  private static final RequestBody BODY = RequestBody.fromString("content");
+  private static final String OK = "OK";
+  private static final String DENIED = "AccessDenied";
+  private static final String EVERYONE = "'*'";
+  private static final String BOB = "{'AWS':'arn:aws:iam::123456789012:user/bob'}";
+
+  private final List<NodeS3Client> clients = new ArrayList<>();
+  private RunningNode node;
+  private RestTestClient rest;
+  private RestTestClient anonymous;
+  private S3Client ann;
+  private S3Client bob;
+  private String bucket;
+  private int bucketCount;
+
+  @BeforeAll
+  void start(@TempDir Path temp) throws Exception {
+    node = RunningNode.start(temp.resolve("data"), "--origins=3");
+    rest = new RestTestClient(URI.create(node.httpUrl()).getPort());
+    anonymous = new RestTestClient(URI.create(node.s3Url()).getPort());
+    admin("POST", "/api/v1/users", JsonObject.of("name", "ann"));
+    admin("POST", "/api/v1/users", JsonObject.of("name", "bob"));
+    ann = createKey("ann", JsonObject.of("*", "owner"));
+    bob = createKey("bob", JsonObject.of());
+    var files = temp.resolve("files");
+    Files.createDirectories(files.resolve("photos"));
+    admin(
+        "POST",
+        "/api/v1/origins",
+        JsonObject.of(
+            "id", "nas", "origin_type", "local", "role", "files", "path", files.toString()));
+    var sources = JsonArray.of(JsonObject.of("origin", "nas", "path", "photos"));
+    admin("PUT", "/api/v1/trees/photos", JsonObject.of("sources", sources, "writes", true));
+  }
+
+  @AfterAll
+  void stop() {
+    clients.forEach(NodeS3Client::close);
+    anonymous.close();
+    rest.close();
+    node.close();
+  }
+
+  @BeforeEach
+  void createBucket() {
+    bucket = "bucket-" + ++bucketCount;
+    ann.createBucket(r -> r.bucket(bucket));
+    put(ann, "public/a", _ -> {});
+    put(ann, "secret/a", _ -> {});
+  }
+
+  @Test
+  void policyOpensAPrefixToAnonymousReadersUntilItIsDeleted() {
+    assertThat(outcome(() -> ann.getBucketPolicy(r -> r.bucket(bucket))))
+        .isEqualTo("NoSuchBucketPolicy");
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+    var policy = setPolicy(statement("Allow", EVERYONE, "GetObject", "/public/*", "{}"));
+
+    assertThat(ann.getBucketPolicy(r -> r.bucket(bucket)).policy()).isEqualTo(policy);
+    assertThat(ann.getBucketPolicyStatus(r -> r.bucket(bucket)).policyStatus().isPublic()).isTrue();
+    assertThat(anonymous.get("/" + bucket + "/public/a").response().body()).isEqualTo("content");
+    assertThat(anonymousGet("public/a?response-content-type=text/html")).isEqualTo(400);
+    assertThat(Stream.of("secret/a", "public/a?acl", "public/a?versionId=null", "", "?policy"))
+        .allMatch(target -> anonymousGet(target) == 403);
+    assertThat(anonymous.get("/").status()).isEqualTo(403);
+
+    assertThat(outcome(() -> setPolicy(statement("Allow", EVERYONE, "GetObjects", "/*", "{}"))))
+        .isEqualTo("MalformedPolicy");
+    ann.deleteBucketPolicy(r -> r.bucket(bucket));
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+  }
+
+  @Test
+  void missingKeyIsRevealedOnlyToCallersWhoMayListIt() {
+    ann.putBucketVersioning(
+        r -> r.bucket(bucket).versioningConfiguration(v -> v.status("Enabled")));
+    ann.deleteObject(r -> r.bucket(bucket).key("secret/a"));
+    setPolicy(
+        statement("Allow", EVERYONE, "GetObject", "/*", "{}"),
+        statement("Allow", EVERYONE, "ListBucket", "", "{'StringLike':{'s3:prefix':'public/*'}}"));
+
+    assertThat(anonymousGet("public/missing")).isEqualTo(404);
+    assertThat(anonymousGet("secret/missing")).isEqualTo(403);
+    var deleted = anonymous.get("/" + bucket + "/secret/a");
+    assertThat(deleted.status()).isEqualTo(403);
+    assertThat(deleted.header("x-amz-delete-marker")).isNull();
+    assertThat(anonymousGet("?prefix=public/")).isEqualTo(200);
+    assertThat(anonymousGet("?prefix=secret/")).isEqualTo(403);
+  }
+
+  @Test
+  void conditionsSeeTheConnectionAndTheHeaders() {
+    var condition =
+        "{'IpAddress':{'aws:SourceIp':'%s'},'Bool':{'aws:SecureTransport':false},"
+            + "'DateGreaterThan':{'aws:CurrentTime':'2020-01-01T00:00:00Z'},"
+            + "'StringLike':{'aws:Referer':'https://example.com/*'}}";
+    String[] headers = {"Referer", "https://example.com/page", "X-Forwarded-For", "10.0.0.1"};
+    setPolicy(statement("Allow", EVERYONE, "GetObject", "/*", condition.formatted("127.0.0.0/8")));
+    assertThat(anonymousGet("public/a", headers)).isEqualTo(200);
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+    setPolicy(statement("Allow", EVERYONE, "GetObject", "/*", condition.formatted("10.0.0.0/8")));
+    assertThat(anonymousGet("public/a", headers)).isEqualTo(403);
+  }
+
+  @Test
+  void denyBindsTheOwnerWhoCanStillRemoveThePolicy() {
+    setPolicy(statement("Deny", EVERYONE, "*", "*", "{}"));
+    assertThat(read(ann, "public/a")).isEqualTo(DENIED);
+    assertThat(outcome(() -> ann.deleteBucket(r -> r.bucket(bucket)))).isEqualTo(DENIED);
+    ann.deleteBucketPolicy(r -> r.bucket(bucket));
+    assertThat(read(ann, "public/a")).isEqualTo(OK);
+  }
+
+  @Test
+  void deleteObjectsAuthorizesEachKey() {
+    setPolicy(statement("Allow", BOB, "DeleteObject", "/public/*", "{}"));
+    assertDeletesOnlyThePublicKey(bob);
+    var version = ObjectIdentifier.builder().key("public/a").versionId("null").build();
+    assertThat(bob.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(version))).errors())
+        .extracting(S3Error::code)
+        .containsExactly(DENIED);
+  }
+
+  private void assertDeletesOnlyThePublicKey(S3Client caller) {
+    var keys =
+        Stream.of("public/a", "secret/a")
+            .map(k -> ObjectIdentifier.builder().key(k).build())
+            .toList();
+    var result = caller.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(keys)));
+    assertThat(result.deleted()).extracting(DeletedObject::key).containsExactly("public/a");
+    assertThat(result.errors())
+        .extracting(S3Error::key, S3Error::code)
+        .containsExactly(tuple("secret/a", DENIED));
+    assertThat(read(ann, "public/a")).isEqualTo("NoSuchKey");
+    assertThat(read(ann, "secret/a")).isEqualTo(OK);
+  }
+
+  @Test
+  void copyNeedsItsSourceAndDoesNotInheritTheAcl() {
+    setPolicy(statement("Allow", BOB, "PutObject", "/*", "{}"));
+    assertThat(copy(bob, "public/a", _ -> {})).isEqualTo(DENIED);
+    assertThat(copy(bob, "missing", _ -> {})).isEqualTo(DENIED);
+    ann.putObjectAcl(r -> r.bucket(bucket).key("public/a").acl("public-read"));
+    assertThat(copy(bob, "public/a", _ -> {})).isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(403);
+    assertThat(copy(bob, "public/a", r -> r.acl("public-read"))).isEqualTo(DENIED);
+    assertThat(copy(ann, "public/a", r -> r.acl("public-read"))).isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(200);
+
+    var source = "{'StringLike':{'s3:x-amz-copy-source':'/" + bucket + "/secret/*'}}";
+    setPolicy(statement("Deny", EVERYONE, "PutObject", "/*", source));
+    assertThat(copy(ann, "secret/a", _ -> {})).isEqualTo(DENIED);
+    assertThat(copy(ann, "public/a", _ -> {})).isEqualTo(OK);
+  }
+
+  @Test
+  void multipartUploadIsCheckedAndGetsItsAclWhenItIsCreated() {
+    setPolicy(
+        statement(
+            "Deny",
+            EVERYONE,
+            "PutObject",
+            "/*",
+            "{'StringNotEquals':{'s3:x-amz-acl':'public-read'}}"));
+    assertThat(outcome(() -> ann.createMultipartUpload(r -> r.bucket(bucket).key("k"))))
+        .isEqualTo(DENIED);
+    var id =
+        ann.createMultipartUpload(r -> r.bucket(bucket).key("k").acl("public-read")).uploadId();
+    var etag =
+        ann.uploadPart(r -> r.bucket(bucket).key("k").uploadId(id).partNumber(1), BODY).eTag();
+    assertThat(ann.listParts(r -> r.bucket(bucket).key("k").uploadId(id)).owner().id())
+        .isEqualTo("ann");
+    var part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+    ann.completeMultipartUpload(
+        r -> r.bucket(bucket).key("k").uploadId(id).multipartUpload(u -> u.parts(part)));
+    assertThat(anonymousGet("k")).isEqualTo(200);
+  }
+
+  @Test
+  void objectAclBelongsToOneVersion() {
+    ann.putBucketVersioning(
+        r -> r.bucket(bucket).versioningConfiguration(v -> v.status("Enabled")));
+    var shared = ann.putObject(r -> r.bucket(bucket).key("k").acl("public-read"), BODY).versionId();
+    assertThat(anonymousGet("k")).isEqualTo(200);
+    put(ann, "k", r -> r.acl("private"));
+    assertThat(anonymousGet("k")).isEqualTo(403);
+    assertThat(anonymousGet("k", "Range", "bytes=100-", "If-None-Match", "*")).isEqualTo(403);
+    assertThat(anonymousGet("k?versionId=" + shared)).isEqualTo(200);
+    ann.putObjectAcl(r -> r.bucket(bucket).key("k").versionId(shared).acl("authenticated-read"));
+    assertThat(anonymousGet("k?versionId=" + shared)).isEqualTo(403);
+    bob.getObjectAsBytes(r -> r.bucket(bucket).key("k").versionId(shared));
+  }
+
+  @Test
+  void explicitAclsAreValidatedAndRoundTrip() {
+    assertThat(put(ann, "k", r -> r.grantRead("id=\"bob\"").grantReadACP("id=bob"))).isEqualTo(OK);
+    var acl = bob.getObjectAcl(r -> r.bucket(bucket).key("k"));
+    assertThat(acl.owner().id()).isEqualTo("ann");
+    assertThat(describe(acl.grants())).containsExactly("bob READ", "bob READ_ACP");
+    assertThat(outcome(() -> bob.putObjectAcl(r -> r.bucket(bucket).key("k").acl("public-read"))))
+        .isEqualTo(DENIED);
+
+    ann.putBucketAcl(
+        r -> r.bucket(bucket).accessControlPolicy(p -> p.owner(acl.owner()).grants(acl.grants())));
+    assertThat(bob.getBucketAcl(r -> r.bucket(bucket)).grants()).isEqualTo(acl.grants());
+    assertThat(bob.listObjectsV2(r -> r.bucket(bucket)).keyCount()).isEqualTo(3);
+    assertThat(read(bob, "secret/a")).isEqualTo(DENIED);
+    assertThat(read(bob, "missing")).isEqualTo("NoSuchKey");
+
+    assertThat(put(ann, "k", r -> r.acl("public"))).isEqualTo("InvalidArgument");
+    assertThat(put(ann, "k", r -> r.grantRead("id=nobody"))).isEqualTo("InvalidArgument");
+    assertThat(put(ann, "k", r -> r.grantRead("id=AllUsers"))).isEqualTo("InvalidArgument");
+    assertThat(put(ann, "k", r -> r.grantRead("emailAddress=a@b.c")))
+        .isEqualTo("UnresolvableGrantByEmailAddress");
+    assertThat(put(ann, "k", r -> r.acl("private").grantRead("id=bob")))
+        .isEqualTo("InvalidRequest");
+    assertThat(outcome(() -> ann.putBucketAcl(r -> r.bucket(bucket))))
+        .isEqualTo("MalformedACLError");
+  }
+
+  @Test
+  void ownershipControlsDecideWhoOwnsNewObjects() {
+    ann.putBucketAcl(r -> r.bucket(bucket).acl("public-read-write"));
+    put(bob, "by-bob", r -> r.acl("bucket-owner-full-control"));
+    assertThat(anonymous.call("PUT", "/" + bucket + "/by-nobody", "x").status()).isEqualTo(200);
+    assertThat(setOwnership("BucketOwnerPreferred")).isEqualTo(OK);
+    put(bob, "by-transfer", r -> r.acl("bucket-owner-full-control"));
+    assertOwners("bob", "ann", "ann");
+
+    assertThat(setOwnership("BucketOwnerEnforced"))
+        .isEqualTo("InvalidBucketAclWithObjectOwnership");
+    ann.putBucketAcl(r -> r.bucket(bucket).acl("private"));
+    put(ann, "k", r -> r.acl("public-read"));
+    assertThat(setOwnership("BucketOwnerEnforced")).isEqualTo(OK);
+    assertOwners("ann", "ann", "ann");
+    assertThat(anonymousGet("k")).isEqualTo(403);
+    assertThat(put(ann, "k", r -> r.acl("public-read"))).isEqualTo("AccessControlListNotSupported");
+    assertThat(put(ann, "other", r -> r.acl("bucket-owner-full-control"))).isEqualTo(OK);
+
+    ann.deleteBucketOwnershipControls(r -> r.bucket(bucket));
+    assertOwners("bob", "ann", "ann");
+  }
+
+  private void assertOwners(String... owners) {
+    assertThat(ann.listObjects(r -> r.bucket(bucket).prefix("by-")).contents())
+        .map(object -> object.owner().id())
+        .containsExactly(owners);
+    assertThat(
+            ann.listObjectsV2(r -> r.bucket(bucket).prefix("by-").delimiter("/").fetchOwner(true))
+                .contents())
+        .map(object -> object.owner().id())
+        .containsExactly(owners);
+    assertThat(ann.listObjectVersions(r -> r.bucket(bucket).prefix("by-")).versions())
+        .map(version -> version.owner().id())
+        .containsExactly(owners);
+  }
+
+  private String setOwnership(String ownership) {
+    var rule = OwnershipControlsRule.builder().objectOwnership(ownership).build();
+    return outcome(() ->
+        ann.putBucketOwnershipControls(
+            r -> r.bucket(bucket).ownershipControls(c -> c.rules(rule))));
+  }
+
+  @Test
+  void publicAccessBlockRefusesNewAndDisablesExistingPublicAccess() {
+    var open = statement("Allow", EVERYONE, "GetObject", "/public/*", "{}");
+    setPolicy(open);
+    put(ann, "k", r -> r.acl("public-read"));
+
+    setBlock(c -> c.blockPublicAcls(true).blockPublicPolicy(true));
+    assertThat(put(ann, "new", r -> r.acl("authenticated-read"))).isEqualTo(DENIED);
+    assertThat(outcome(() -> ann.putBucketAcl(r -> r.bucket(bucket).acl("public-read"))))
+        .isEqualTo(DENIED);
+    assertThat(outcome(() -> setPolicy(open))).isEqualTo(DENIED);
+    assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsOnly(200);
+
+    setBlock(c -> c.ignorePublicAcls(true).restrictPublicBuckets(true));
+    var stored = ann.getPublicAccessBlock(r -> r.bucket(bucket)).publicAccessBlockConfiguration();
+    assertThat(List.of(stored.blockPublicAcls(), stored.ignorePublicAcls()))
+        .containsExactly(false, true);
+    assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsOnly(403);
+
+    ann.deletePublicAccessBlock(r -> r.bucket(bucket));
+    assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsOnly(200);
+  }
+
+  private void setBlock(Consumer<PublicAccessBlockConfiguration.Builder> flags) {
+    ann.putPublicAccessBlock(r -> r.bucket(bucket).publicAccessBlockConfiguration(flags));
+  }
+
+  @Test
+  void bucketRemembersItsCreator() {
+    var otherUser = createKey("bob", JsonObject.of("*", "owner"));
+    assertThat(outcome(() -> otherUser.createBucket(r -> r.bucket(bucket))))
+        .isEqualTo("BucketAlreadyExists");
+    var writer = createKey("bob", JsonObject.of(bucket, "write"));
+    assertThat(outcome(() -> writer.createBucket(r -> r.bucket(bucket))))
+        .isEqualTo("BucketAlreadyOwnedByYou");
+    assertThat(put(writer, "k", r -> r.expectedBucketOwner("ann"))).isEqualTo(OK);
+    assertThat(put(writer, "k", r -> r.expectedBucketOwner("bob"))).isEqualTo(DENIED);
+    assertThat(copy(writer, "k", r -> r.expectedSourceBucketOwner("bob"))).isEqualTo(DENIED);
+    assertThat(read(bob, "k")).isEqualTo(DENIED);
+    assertThat(put(createKey("ann", JsonObject.of(bucket, "read")), "k", _ -> {}))
+        .isEqualTo(DENIED);
+
+    otherUser.createBucket(
+        r -> r.bucket("bobs").acl("public-read").objectOwnership("ObjectWriter"));
+    assertThat(anonymous.get("/bobs").status()).isEqualTo(200);
+    assertThat(ann.getBucketAcl(r -> r.bucket("bobs")).owner().id()).isEqualTo("bob");
+    assertThat(ann.getBucketOwnershipControls(r -> r.bucket("bobs")).ownershipControls().rules())
+        .map(OwnershipControlsRule::objectOwnershipAsString)
+        .containsExactly("ObjectWriter");
+    otherUser.deleteBucket(r -> r.bucket("bobs"));
+    ann.createBucket(r -> r.bucket("bobs"));
+    assertThat(anonymous.get("/bobs").status()).isEqualTo(403);
+  }
+
+  @Test
+  void treeHasAPolicyButNoObjectAcls() {
+    bucket = "photos";
+    ann.listBuckets();
+    assertThat(put(ann, "public/a", r -> r.acl("private"))).isEqualTo(OK);
+    assertThat(put(ann, "secret/a", _ -> {})).isEqualTo(OK);
+    assertThat(put(ann, "k", r -> r.acl("public-read"))).isEqualTo("AccessControlListNotSupported");
+    assertThat(
+            outcome(
+                () -> ann.putObjectAcl(r -> r.bucket(bucket).key("secret/a").acl("public-read"))))
+        .isEqualTo("AccessControlListNotSupported");
+    assertThat(describe(ann.getObjectAcl(r -> r.bucket(bucket).key("secret/a")).grants()))
+        .containsExactly("admin FULL_CONTROL");
+    setPolicy(statement("Allow", EVERYONE, "*Object", "/public/*", "{}"));
+    assertThat(anonymousGet("public/a")).isEqualTo(200);
+    assertThat(Stream.of("secret/a", "public/missing", "public/%2E%2E/secret/a"))
+        .allMatch(key -> anonymousGet(key) == 403);
+    assertDeletesOnlyThePublicKey(bob);
+    assertRestObeysDeny("/api/v1/trees/photos", "/files", "/file");
+  }
+
+  @Test
+  void denyAlsoAppliesToTheRestDataRoutes() {
+    assertRestObeysDeny("/api/v1/buckets/" + bucket, "/objects", "/shards");
+  }
+
+  private void assertRestObeysDeny(String base, String listing, String details) {
+    setPolicy(
+        statement("Deny", BOB, "*", "/secret/*", "{}"),
+        statement("Deny", BOB, "ListBucket", "", "{'StringNotEquals':{'s3:prefix':'public/'}}"));
+    var grant = JsonObject.of("user", "bob", "grants", JsonObject.of(bucket, "write"));
+    String[] token = {
+      "Authorization", "Bearer " + admin("POST", "/api/v1/tokens", grant).getString("token")
+    };
+    for (var method : List.of("PUT", "GET", "HEAD", "DELETE")) {
+      var body = method.equals("PUT") ? "x" : null;
+      assertThat(rest.call(method, base + "/content?key=secret%2Fa", body, token).status())
+          .isEqualTo(403);
+      assertThat(rest.call(method, base + "/content?key=public/b", body, token).status())
+          .isBetween(200, 204);
+    }
+    assertThat(rest.call("GET", base + details + "?key=secret/a", null, token).status())
+        .isEqualTo(403);
+    assertThat(rest.call("GET", base + listing, null, token).status()).isEqualTo(403);
+    assertThat(rest.call("GET", base + listing + "?prefix=public/", null, token).status())
+        .isEqualTo(200);
+    assertThat(rest.get(base + "/content?key=secret/a").response().body()).isEqualTo("content");
+  }
+
+  /// Returns a statement in single quotes. `resource` follows the bucket's ARN.
+  private String statement(
+      String effect, String principal, String action, String resource, String condition) {
+    return "{'Effect':'%s','Principal':%s,'Action':'s3:%s','Resource':'arn:aws:s3:::%s','Condition':%s}"
+        .formatted(effect, principal, action, bucket + resource, condition);
+  }
+
+  private String setPolicy(String... statements) {
+    var policy =
+        ("{'Version':'2012-10-17','Statement':[" + String.join(",", statements) + "]}")
+            .replace('\'', '"');
+    ann.putBucketPolicy(r -> r.bucket(bucket).policy(policy));
+    return policy;
+  }
+
+  private String put(S3Client caller, String key, Consumer<PutObjectRequest.Builder> options) {
+    return outcome(() -> caller.putObject(r -> options.accept(r.bucket(bucket).key(key)), BODY));
+  }
+
+  private String copy(S3Client caller, String source, Consumer<CopyObjectRequest.Builder> options) {
+    return outcome(() ->
+        caller.copyObject(r ->
+            options.accept(
+                r.sourceBucket(bucket)
+                    .sourceKey(source)
+                    .destinationBucket(bucket)
+                    .destinationKey("copy"))));
+  }
+
+  private String read(S3Client caller, String key) {
+    return outcome(() ->
+        assertThat(caller.getObjectAsBytes(r -> r.bucket(bucket).key(key)).asString(UTF_8))
+            .isEqualTo("content"));
+  }
+
+  private int anonymousGet(String target, String... headers) {
+    return anonymous.call("GET", "/" + bucket + "/" + target, null, headers).status();
+  }
+
+  /// Returns `OK` or the S3 error code.
+  private static String outcome(Runnable call) {
+    try {
+      call.run();
+      return OK;
+    } catch (S3Exception e) {
+      return e.awsErrorDetails().errorCode();
+    }
+  }
+
+  private static List<String> describe(List<Grant> grants) {
+    return grants.stream().map(grant -> grant.grantee().id() + " " + grant.permission()).toList();
+  }
+
+  private S3Client createKey(String user, JsonObject grants) {
+    var key = admin("POST", "/api/v1/keys", JsonObject.of("user", user, "grants", grants));
+    var credentials =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+    clients.add(new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials)));
+    return clients.getLast().client();
+  }
+
+  private JsonObject admin(String method, String path, JsonObject body) {
+    var response = rest.call(method, path, body.encode());
+    assertThat(response.status()).as(response.response().body()).isBetween(200, 201);
+    return response.data();
+  }
+}

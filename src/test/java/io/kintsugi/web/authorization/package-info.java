@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.web.authorization;
+
+import org.jspecify.annotations.NullMarked;
