@@ -22,7 +22,7 @@
     <junit.version>6.1.3</junit.version>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
-    <protobuf.version>4.29.3</protobuf.version>
+    <protobuf.version>4.33.6</protobuf.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
     <ratis.version>3.3.0</ratis.version>
     <jmh.version>1.37</jmh.version>
@@ -38,6 +38,7 @@
 
   <dependencyManagement>
     <dependencies>
+      <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-bom</artifactId><version>${protobuf.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>io.vertx</groupId><artifactId>vertx-stack-depchain</artifactId><version>${vertx.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>${junit.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-bom</artifactId><version>${opentelemetry.version}</version><type>pom</type><scope>import</scope></dependency>
@@ -50,7 +51,8 @@
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-web-openapi-router</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId><version>${jackson.version}</version></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-grpc-server</artifactId></dependency>
-    <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
+    <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId></dependency>
+    <dependency><groupId>com.google.crypto.tink</groupId><artifactId>tink</artifactId><version>1.24.0</version></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-grpc-client</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-opentelemetry</artifactId></dependency>
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-sdk-extension-autoconfigure</artifactId></dependency>

@@ -446,7 +446,8 @@ final class KintsugiNode {
   private void addS3Config(JsonObject json) {
     json.put("hosts", new JsonArray(config.hosts())).put("port", config.s3Port());
     json.put("domain", config.s3Protocol().domain())
-        .put("signatureV2", config.s3Protocol().signatureV2());
+        .put("signatureV2", config.s3Protocol().signatureV2())
+        .put("behindTlsProxy", config.s3Protocol().behindTlsProxy());
     if (config.mode() == NodeMode.SERVE && !config.hasS3Key()) {
       return;
     }

@@ -55,6 +55,11 @@ final class BenchS3Client {
     }
   }
 
+  /// Sets a bucket configuration, such as `encryption`.
+  void configure(String path, String subResource, String document) throws Exception {
+    send(signed("PUT", path, subResource + "=").PUT(HttpRequest.BodyPublishers.ofString(document)));
+  }
+
   byte[] get(String path) throws Exception {
     var request = signed("GET", path).GET().build();
     var response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());

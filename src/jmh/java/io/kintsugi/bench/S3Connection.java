@@ -28,6 +28,15 @@ final class S3Connection implements AutoCloseable {
     channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
   }
 
+  /// Uploads `chunk` repeated `times` times.
+  void put(String path, ByteBuffer chunk, int times) throws IOException, GeneralSecurityException {
+    send(signer.head("PUT", path, "", (long) chunk.remaining() * times));
+    for (int sent = 0; sent < times; sent++) {
+      send(chunk.duplicate());
+    }
+    readResponse(path);
+  }
+
   /// Downloads and discards an object, returning its size in bytes.
   long get(String path) throws IOException, GeneralSecurityException {
     send(signer.head("GET", path, "", 0));

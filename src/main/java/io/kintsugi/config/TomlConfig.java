@@ -77,7 +77,8 @@ record TomlConfig(
       @JsonProperty("access_key") @Nullable String accessKey,
       @JsonProperty("secret_file") @Nullable String secretFile,
       @Nullable String domain,
-      @JsonProperty("signature_v2") @Nullable Boolean signatureV2) {}
+      @JsonProperty("signature_v2") @Nullable Boolean signatureV2,
+      @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy) {}
 
   record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
 

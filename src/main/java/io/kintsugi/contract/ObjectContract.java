@@ -2,6 +2,9 @@ package io.kintsugi.contract;
 
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.CopyOptions;
+import io.kintsugi.contract.model.CustomerKey;
+import io.kintsugi.contract.model.EncryptionMode;
+import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -48,7 +51,8 @@ public final class ObjectContract {
   /// Responds with the metadata once the first stripe is verified, then streams the data.
   ///
   /// Fails with `NOT_FOUND`, `INVALID_RANGE`, `UNAVAILABLE` (too few reachable shards or overload)
-  /// or `CORRUPT` (too few intact shards). Later failures abort the stream.
+  /// or `CORRUPT` (too few intact shards). Later failures abort the stream. A missing or unneeded
+  /// customer key is `INVALID_REQUEST`, and a wrong one is `FORBIDDEN`.
   public static final RpcMethod<GetObject, ObjectOpened> GET_OBJECT =
       new RpcMethod<>("object.call.get-object.v1", GetObject.class, ObjectOpened.class);
 
@@ -62,6 +66,10 @@ public final class ObjectContract {
   public static final RpcMethod<CopyPart, PartStored> COPY_PART =
       new RpcMethod<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
 
+  /// Generates the data key of a multipart upload and returns it in wrapped form.
+  public static final RpcMethod<CreateDataKey, WrappedDataKey> CREATE_DATA_KEY =
+      new RpcMethod<>("object.call.create-data-key.v1", CreateDataKey.class, WrappedDataKey.class);
+
   /// Rewrites a segment with its bucket's layout and swaps it in the catalog. Fails with
   /// `UNAVAILABLE` if too few origins are writable, or `CORRUPT` if the data does not match its
   /// MD5.
@@ -71,6 +79,10 @@ public final class ObjectContract {
           RestripeSegment.class,
           RestripeResult.class,
           3_600_000);
+
+  public record CreateDataKey(String bucket, String key, EncryptionRequest encryption) {}
+
+  public record WrappedDataKey(String value) {}
 
   /// A segment to restripe. `taskId` and `attempt` identify the claim on its heal task.
   public record RestripeSegment(
@@ -90,6 +102,7 @@ public final class ObjectContract {
   ///
   /// @param sizeBytes the exact length of the body
   /// @param attributes the initial attributes of the version
+  /// @param encryption null to store plaintext; the caller applies the bucket's default
   public record PutObject(
       String bucket,
       String key,
@@ -99,7 +112,8 @@ public final class ObjectContract {
       Map<String, String> metadata,
       WritePrecondition condition,
       StreamOffer body,
-      Map<String, String> attributes) {
+      Map<String, String> attributes,
+      @Nullable EncryptionRequest encryption) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
@@ -115,7 +129,7 @@ public final class ObjectContract {
         Map<String, String> metadata,
         WritePrecondition condition,
         StreamOffer body) {
-      this(bucket, key, sizeBytes, contentType, headers, metadata, condition, body, Map.of());
+      this(bucket, key, sizeBytes, contentType, headers, metadata, condition, body, Map.of(), null);
     }
   }
 
@@ -141,7 +155,17 @@ public final class ObjectContract {
       String key,
       @Nullable String versionId,
       ByteRange range,
-      StreamTicket destination) {}
+      StreamTicket destination,
+      @Nullable CustomerKey customerKey) {
+    public GetObject(
+        String bucket,
+        String key,
+        @Nullable String versionId,
+        ByteRange range,
+        StreamTicket destination) {
+      this(bucket, key, versionId, range, destination, null);
+    }
+  }
 
   /// Describes the data that follows on the stream.
   ///
@@ -165,10 +189,26 @@ public final class ObjectContract {
         @Nullable String publicId) {
       this(versionId, info, offset, lengthBytes, publicId, null);
     }
+
+    public ObjectOpened withRange(ByteRange.Slice range) {
+      return new ObjectOpened(
+          versionId, info, range.offset(), range.lengthBytes(), publicId, cachedAt);
+    }
   }
 
   public record PutPart(
-      String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {}
+      String bucket,
+      String key,
+      String uploadId,
+      int number,
+      long sizeBytes,
+      StreamOffer body,
+      @Nullable CustomerKey customerKey) {
+    public PutPart(
+        String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {
+      this(bucket, key, uploadId, number, sizeBytes, body, null);
+    }
+  }
 
   /// A committed part.
   ///
@@ -177,7 +217,8 @@ public final class ObjectContract {
       String etag,
       long sizeBytes,
       @Nullable ObjectChecksum checksum,
-      @Nullable String sourcePublicId) {}
+      @Nullable String sourcePublicId,
+      @Nullable EncryptionMode encryption) {}
 
   /// Copies an object by writing its verified data to new segments.
   ///
@@ -197,7 +238,9 @@ public final class ObjectContract {
       @Nullable String requestId,
       Map<String, String> attributes,
       List<String> inheritedAttributes,
-      CopyOptions options) {
+      CopyOptions options,
+      @Nullable CustomerKey sourceCustomerKey,
+      @Nullable EncryptionRequest encryption) {
     public CopyObject {
       attributes = Map.copyOf(attributes);
       inheritedAttributes = List.copyOf(inheritedAttributes);
@@ -225,7 +268,9 @@ public final class ObjectContract {
           requestId,
           Map.of(),
           List.of(),
-          CopyOptions.NONE);
+          CopyOptions.NONE,
+          null,
+          null);
     }
 
     /// Returns the metadata of the copy. Its size, ETag and creation time are set by the write.
@@ -251,7 +296,9 @@ public final class ObjectContract {
       String key,
       String uploadId,
       int number,
-      @Nullable String requestId) {}
+      @Nullable String requestId,
+      @Nullable CustomerKey sourceCustomerKey,
+      @Nullable CustomerKey customerKey) {}
 
   /// The load of one verticle instance since its previous report. An idle instance sends none.
   ///

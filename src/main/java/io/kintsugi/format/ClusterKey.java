@@ -8,6 +8,7 @@ import java.security.SecureRandom;
 import java.util.EnumMap;
 import java.util.HexFormat;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import javax.crypto.KDF;
 import javax.crypto.Mac;
@@ -33,7 +34,8 @@ public final class ClusterKey {
     FOOTER("kintsugi/footer/1"),
     MARKER("kintsugi/marker/1"),
     JOURNAL("kintsugi/journal/1"),
-    WRAP("kintsugi/wrap/1");
+    WRAP("kintsugi/wrap/1"),
+    OBJECT("kintsugi/object/1");
 
     private final String info;
 
@@ -92,6 +94,11 @@ public final class ClusterKey {
   /// Returns the AES key used by [SecretCipher].
   SecretKeySpec wrappingKey() {
     return new SecretKeySpec(derive(secret, Purpose.WRAP.info), "AES");
+  }
+
+  /// Returns the key that wraps the data keys of SSE-S3 objects.
+  public byte[] objectWrappingKey() {
+    return Objects.requireNonNull(derivedKeys.get(Purpose.OBJECT)).getEncoded();
   }
 
   /// Checks a MAC in constant time.

@@ -2,6 +2,7 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.checksum.ChecksumCalculator;
+import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
@@ -12,12 +13,17 @@ import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.CustomerKey;
+import io.kintsugi.contract.model.EncryptionMode;
+import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.object.encryption.EncryptedObjectReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.write.ObjectCommitter;
@@ -26,8 +32,10 @@ import io.kintsugi.object.write.WriteJob;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Copies objects and parts by reading verified data from the source and writing new segments.
@@ -35,6 +43,7 @@ final class CopyObjectHandler {
   private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 
   private final RuntimeEnvironment env;
+  private final ClusterKey clusterKey;
   private final ObjectReaderFactory readers;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
@@ -45,12 +54,14 @@ final class CopyObjectHandler {
 
   CopyObjectHandler(
       RuntimeEnvironment env,
+      ClusterKey clusterKey,
       ObjectReaderFactory readers,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
       ObjectCommitter committer) {
 
     this.env = env;
+    this.clusterKey = clusterKey;
     this.readers = readers;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
@@ -113,18 +124,44 @@ final class CopyObjectHandler {
   private Future<ObjectStored> copyObject(
       CopyObject request, ObjectEntry entry, WritePrecondition condition) {
     var info = request.targetInfo(entry.info());
+    var sourceKey = openKey(entry, request.sourceCustomerKey());
     return jobFactory
-        .forObject(request.bucket(), request.key(), entry.info().sizeBytes(), info)
-        .compose(job -> copyObject(job, entry, condition, request));
+        .forObject(
+            request.bucket(),
+            request.key(),
+            entry.info().sizeBytes(),
+            info,
+            targetEncryption(request, sourceKey))
+        .compose(job -> copyObject(job, entry, sourceKey, condition, request));
+  }
+
+  private @Nullable DataKey openKey(ObjectEntry entry, @Nullable CustomerKey customerKey) {
+    return DataKey.open(
+        clusterKey, customerKey, entry.bucket(), entry.key(), entry.info().headers());
+  }
+
+  /// Clients copy an object onto itself to change its metadata, which must not decrypt it.
+  private static @Nullable EncryptionRequest targetEncryption(
+      CopyObject request, @Nullable DataKey sourceKey) {
+    boolean keepsSseS3 =
+        isSelfCopy(request) && sourceKey != null && sourceKey.mode() == EncryptionMode.SSE_S3;
+    return request.encryption() == null && keepsSseS3
+        ? EncryptionRequest.SSE_S3
+        : request.encryption();
   }
 
   private Future<ObjectStored> copyObject(
-      WriteJob job, ObjectEntry entry, WritePrecondition condition, CopyObject request) {
+      WriteJob job,
+      ObjectEntry entry,
+      @Nullable DataKey sourceKey,
+      WritePrecondition condition,
+      CopyObject request) {
     var algorithm = request.options().algorithmToCompute(entry.info());
     var fullRange = new ByteRange.Slice(0, entry.info().sizeBytes());
     return writePipeline.write(
         job,
-        new CopySourceBody<ObjectStored>(entry, fullRange, algorithm, request.requestId()) {
+        new CopySourceBody<ObjectStored>(
+            entry, sourceKey, fullRange, algorithm, request.requestId()) {
           @Override
           public Future<ObjectStored> commit(
               ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -156,18 +193,20 @@ final class CopyObjectHandler {
   }
 
   private Future<PartStored> copyPart(CopyPart request, ObjectEntry entry, ByteRange.Slice range) {
+    var sourceKey = openKey(entry, request.sourceCustomerKey());
     return jobFactory
         .forPart(
             request.bucket(),
             request.key(),
             request.uploadId(),
             request.number(),
-            range.lengthBytes())
+            range.lengthBytes(),
+            request.customerKey())
         .compose(job ->
             writePipeline.write(
                 job,
                 new CopySourceBody<PartStored>(
-                    entry, range, checksumAlgorithm(job), request.requestId()) {
+                    entry, sourceKey, range, checksumAlgorithm(job), request.requestId()) {
                   @Override
                   public Future<PartStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -175,7 +214,11 @@ final class CopyObjectHandler {
                         .commitPart(job, result, checksum(), reservation, this::isCallerWaiting)
                         .map(part ->
                             new PartStored(
-                                part.etag(), part.sizeBytes(), part.checksum(), entry.publicId()));
+                                part.etag(),
+                                part.sizeBytes(),
+                                part.checksum(),
+                                entry.publicId(),
+                                part.encryption()));
                   }
                 }));
   }
@@ -207,16 +250,19 @@ final class CopyObjectHandler {
 
   private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
     private final ObjectEntry entry;
+    private final @Nullable DataKey dataKey;
     private final ByteRange.Slice range;
     private final ChecksumCalculator calculator;
     private final @Nullable String requestId;
 
     CopySourceBody(
         ObjectEntry entry,
+        @Nullable DataKey dataKey,
         ByteRange.Slice range,
         @Nullable ChecksumAlgorithm algorithm,
         @Nullable String requestId) {
       this.entry = entry;
+      this.dataKey = dataKey;
       this.range = range;
       this.requestId = requestId;
       calculator = new ChecksumCalculator(env, algorithm);
@@ -232,19 +278,30 @@ final class CopyObjectHandler {
 
     @Override
     public long memoryBytes() {
-      return ObjectDataReader.memoryBytes(entry, range.lengthBytes());
+      return ObjectDataReader.memoryBytes(entry, range.lengthBytes())
+          + EncryptedObjectReader.memoryBytes(entry, range.lengthBytes());
     }
 
     @Override
     public Future<Void> writeTo(ObjectDataWriter writer) {
-      return readers
-          .open(entry, range.offset(), range.lengthBytes())
-          .transferTo(bytes ->
+      return transferTo(bytes ->
               checkCallerWaiting()
                   .compose(_ -> calculator.update(bytes))
                   .compose(_ -> writer.write(bytes)))
           .compose(_ -> checkCallerWaiting())
           .onSuccess(_ -> CrashPoint.COPY_READ.hit());
+    }
+
+    private Future<Void> transferTo(Function<Buffer, Future<Void>> target) {
+      return dataKey == null
+          ? transferStored(range, target)
+          : new EncryptedObjectReader(env, entry, dataKey, range)
+              .transferTo(target, this::transferStored);
+    }
+
+    private Future<Void> transferStored(
+        ByteRange.Slice stored, Function<Buffer, Future<Void>> target) {
+      return readers.open(entry, stored.offset(), stored.lengthBytes()).transferTo(target);
     }
 
     private Future<Void> checkCallerWaiting() {

@@ -4,6 +4,8 @@ import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.ObjectOpened;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
@@ -15,6 +17,8 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamTicket;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.object.encryption.EncryptedObjectReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.support.ForegroundLoadReporter;
@@ -29,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 /// body.
 final class GetObjectHandler {
   private final RuntimeEnvironment env;
+  private final ClusterKey clusterKey;
   private final ObjectReaderFactory readers;
   private final MemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
@@ -36,10 +41,12 @@ final class GetObjectHandler {
 
   GetObjectHandler(
       RuntimeEnvironment env,
+      ClusterKey clusterKey,
       ObjectReaderFactory readers,
       MemoryLimiter memoryLimiter,
       ForegroundLoadReporter load) {
     this.env = env;
+    this.clusterKey = clusterKey;
     this.readers = readers;
     this.load = load;
     this.memoryLimiter = memoryLimiter;
@@ -49,11 +56,22 @@ final class GetObjectHandler {
   Future<ObjectOpened> getObject(GetObject request) {
     return readers
         .find(request.bucket(), request.key(), request.versionId(), request.range())
-        .compose(entry ->
-            read(entry, request.range().resolve(entry.info().sizeBytes()), request.destination()));
+        .compose(entry -> getObject(request, entry));
   }
 
-  /// Tries the cache first if the origins are known to be down, to avoid waiting for all retries.
+  private Future<ObjectOpened> getObject(GetObject request, ObjectEntry entry) {
+    var dataKey =
+        DataKey.open(
+            clusterKey, request.customerKey(), entry.bucket(), entry.key(), entry.info().headers());
+    var range = request.range().resolve(entry.info().sizeBytes());
+    return dataKey == null
+        ? read(entry, range, request.destination())
+        : new EncryptedObjectReader(env, entry, dataKey, range)
+            .sendTo(request.destination(), (stored, ticket) -> read(entry, stored, ticket));
+  }
+
+  /// Streams a range of stored bytes. Tries the cache first if the origins are known to be down, to
+  /// avoid waiting for all retries.
   private Future<ObjectOpened> read(
       ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
     return hasTooFewReachableShards(entry)
@@ -101,7 +119,9 @@ final class GetObjectHandler {
       ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
     var reader = readers.open(entry, range.offset(), range.lengthBytes());
     return memoryLimiter
-        .acquire(ObjectDataReader.memoryBytes(entry, range.lengthBytes()))
+        .acquire(
+            ObjectDataReader.memoryBytes(entry, range.lengthBytes())
+                + EncryptedObjectReader.memoryBytes(entry, range.lengthBytes()))
         .compose(permit -> {
           return reader
               .next()
@@ -132,7 +152,7 @@ final class GetObjectHandler {
 
   /// Only complete reads are cached.
   private Future<Optional<CacheWriteTee>> openCacheTee(ObjectEntry entry, ByteRange.Slice range) {
-    long sizeBytes = entry.info().sizeBytes();
+    long sizeBytes = EncryptionMetadata.storedBytes(entry.info());
     boolean fullRead = range.offset() == 0 && range.lengthBytes() == sizeBytes;
     return fullRead
         ? cache.openTee(entry.versionId(), sizeBytes, () -> isRemote(entry))

@@ -2,6 +2,7 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -77,26 +78,34 @@ public final class ObjectVerticle extends VerticleBase {
     var readers = new ObjectReaderFactory(env, origins, hedging);
     var buckets = new BucketConfigCache(env);
     var limiter = new MemoryLimiter(env, budgetBytes(), budgetBytes() / SMALL_RESERVE_DIVISOR);
-    var jobFactory = new WriteJobFactory(env);
+    var jobFactory = new WriteJobFactory(env, key);
     var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
     var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
     var load = new ForegroundLoadReporter(env);
     load.start();
-    var getHandler = new GetObjectHandler(env, readers, limiter, load);
+    var getHandler = new GetObjectHandler(env, key, readers, limiter, load);
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
-    var copyHandler = new CopyObjectHandler(env, readers, jobFactory, writePipeline, committer);
+    var copyHandler =
+        new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT, load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART, load.instrument(putHandler::putPart));
     bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject));
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
     bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
+    bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(key, request));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,
         new RestripeHandler(writers, readers, sessionManager, limiter)::restripe);
     // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
     sessionManager.acquire();
     return bus.registered();
+  }
+
+  private static Future<ObjectContract.WrappedDataKey> createDataKey(
+      ClusterKey key, ObjectContract.CreateDataKey request) {
+    var dataKey = DataKey.generate(key, request.encryption(), request.bucket(), request.key());
+    return Future.succeededFuture(new ObjectContract.WrappedDataKey(dataKey.wrapped()));
   }
 
   private long budgetBytes() {

@@ -62,7 +62,7 @@ final class PutObjectHandler {
             request.attributes());
     activeBodies.add(request.body());
     return jobFactory
-        .forObject(request.bucket(), request.key(), request.sizeBytes(), info)
+        .forObject(request.bucket(), request.key(), request.sizeBytes(), info, request.encryption())
         .compose(job ->
             writePipeline.write(
                 job,
@@ -90,7 +90,8 @@ final class PutObjectHandler {
             request.key(),
             request.uploadId(),
             request.number(),
-            request.sizeBytes())
+            request.sizeBytes(),
+            request.customerKey())
         .compose(job ->
             writePipeline.write(
                 job,

@@ -5,6 +5,7 @@ import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -14,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.EncryptionMode;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -297,8 +299,12 @@ final class RestripeHandler {
         .compose(this::verifyShards);
   }
 
-  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects.
+  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects. With
+  /// SSE-S3 that is the MD5 of the plaintext, which is not available here.
   private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
+    if (EncryptionMetadata.mode(manifest.draft().attributes().headers()) == EncryptionMode.SSE_S3) {
+      return Future.succeededFuture();
+    }
     var segment = manifest.draft().segment();
     var etag = segment.last() && segment.offset() == 0 ? manifest.etag() : null;
     var expectedMd5 = manifest.partMd5() == null ? etag : manifest.partMd5();

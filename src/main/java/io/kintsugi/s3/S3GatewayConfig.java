@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
 /// @param domain the base domain for virtual-hosted-style requests, or null for path style only
 /// @param signatureV2 whether Signature Version 2 is accepted
+/// @param behindTlsProxy whether plain HTTP requests reached a proxy over TLS
 record S3GatewayConfig(
     List<String> hosts,
     int port,
@@ -25,7 +26,8 @@ record S3GatewayConfig(
     long idleMillis,
     long keepAliveMillis,
     @Nullable String domain,
-    boolean signatureV2) {
+    boolean signatureV2,
+    boolean behindTlsProxy) {
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
@@ -54,7 +56,8 @@ record S3GatewayConfig(
         json.getLong("idleMillis", 60_000L),
         json.getLong("quietMillis", 10_000L),
         json.getString("domain"),
-        json.getBoolean("signatureV2", true));
+        json.getBoolean("signatureV2", true),
+        json.getBoolean("behindTlsProxy", false));
   }
 
   /// Returns whether the secret is the publicly known development default.

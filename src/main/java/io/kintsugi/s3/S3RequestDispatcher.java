@@ -13,6 +13,7 @@ import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
 import io.kintsugi.s3.federation.TreeWriteHandlers;
 import io.kintsugi.s3.handler.BucketAccessHandlers;
+import io.kintsugi.s3.handler.BucketEncryptionHandlers;
 import io.kintsugi.s3.handler.BucketHandlers;
 import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.DeleteHandlers;
@@ -23,6 +24,7 @@ import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.MultipartHandlers;
 import io.kintsugi.s3.handler.ObjectAclHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
+import io.kintsugi.s3.handler.RequestEncryption;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.handler.VersioningHandlers;
 import io.kintsugi.s3.http.ChannelAccess;
@@ -61,6 +63,7 @@ final class S3RequestDispatcher {
   private final ObjectAclHandlers objectAclHandlers;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
+  private final BucketEncryptionHandlers encryptionHandlers;
   private final LifecycleHandlers lifecycleHandlers;
   private final ListHandlers listHandlers;
   private final GetHandlers getHandlers;
@@ -90,6 +93,7 @@ final class S3RequestDispatcher {
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
     lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
+    encryptionHandlers = new BucketEncryptionHandlers(env, documents);
     listHandlers = new ListHandlers(env, new ShardedObjectSource(env));
     getHandlers = new GetHandlers(env, new ShardedObjectSource(env));
     putHandlers = new PutHandlers(env);
@@ -172,7 +176,16 @@ final class S3RequestDispatcher {
     return bucket == null ? Future.succeededFuture(BucketDocuments.NONE) : documents.get(bucket);
   }
 
+  private boolean isConfidential(HttpServerRequest request) {
+    return config.behindTlsProxy() || request.isSSL() || LocalAccessPolicy.isLocal(request);
+  }
+
   private Future<Void> route(S3RequestContext context, S3Operation operation) {
+    RequestEncryption.validate(
+        context.head(),
+        operation,
+        isConfidential(context.exchange().request()),
+        federatedBuckets::contains);
     if (!hasBody(operation)) {
       context.exchange().request().resume();
     }
@@ -239,6 +252,10 @@ final class S3RequestDispatcher {
       case S3Operation.GetBucketSetting get -> bucketHandlers.getSetting(context, get);
       case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
       case S3Operation.DeleteObjectTagging delete -> bucketHandlers.deleteTagging(context, delete);
+      case S3Operation.GetBucketEncryption _ -> encryptionHandlers.get(context);
+      case S3Operation.PutBucketEncryption(var bucket) -> encryptionHandlers.put(context, bucket);
+      case S3Operation.DeleteBucketEncryption(var bucket) ->
+          encryptionHandlers.delete(context, bucket);
       case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
       case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.ListObjectVersions list -> listHandlers.listVersions(context, list);
@@ -269,6 +286,7 @@ final class S3RequestDispatcher {
         || operation instanceof S3Operation.PutBucketLifecycle
         || operation instanceof S3Operation.CreateBucket
         || operation instanceof S3Operation.PutBucketVersioning
+        || operation instanceof S3Operation.PutBucketEncryption
         || operation instanceof S3Operation.DeleteObjects
         || operation instanceof S3Operation.CompleteUpload;
   }

@@ -40,10 +40,12 @@ class NodeOptionsTest {
 
   @Test
   void resolvesS3DomainAndSignatureV2() throws IOException {
-    assertThat(resolve(env("")).s3Protocol()).isEqualTo(new S3ProtocolConfig(null, true));
+    assertThat(resolve(env("")).s3Protocol()).isEqualTo(new S3ProtocolConfig(null, true, false));
+    assertThat(resolve(Map.of("KINTSUGI_S3_BEHIND_TLS_PROXY", "on")).s3Protocol().behindTlsProxy())
+        .isTrue();
     var toml = "[s3]\ndomain = \"S3.Example.com\"\nsignature_v2 = false\n";
     assertThat(resolve(env(toml)).s3Protocol())
-        .isEqualTo(new S3ProtocolConfig("s3.example.com", false));
+        .isEqualTo(new S3ProtocolConfig("s3.example.com", false, false));
     assertThat(resolve(env(toml, "KINTSUGI_S3_SIGNATURE_V2", "on")).s3Protocol().signatureV2())
         .isTrue();
     assertRejected(env("", "KINTSUGI_S3_SIGNATURE_V2", "no"), List.of(), "on or off");

@@ -51,6 +51,7 @@ import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.OwnershipControlsRule;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 
 /// Tests access control through REST, S3 and the CLI on a node started with `serve` (E7).
 @ExtendWith(NodeLogs.class)
@@ -443,6 +444,24 @@ class AccessControlIT {
             (s3, b) -> s3.abortMultipartUpload(r -> r.bucket(b).key("k").uploadId(upload))),
         new S3Call("CreateBucket", WRITE, (s3, b) -> s3.createBucket(r -> r.bucket(b))),
         new S3Call("DeleteBucket", OWNER, (s3, b) -> s3.deleteBucket(r -> r.bucket(b))),
+        new S3Call(
+            "GetBucketEncryption", READ, (s3, b) -> s3.getBucketEncryption(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketEncryption",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketEncryption(r ->
+                    r.bucket(b)
+                        .serverSideEncryptionConfiguration(c ->
+                            c.rules(
+                                ServerSideEncryptionRule.builder()
+                                    .applyServerSideEncryptionByDefault(
+                                        d -> d.sseAlgorithm("AES256"))
+                                    .build())))),
+        new S3Call(
+            "DeleteBucketEncryption",
+            OWNER,
+            (s3, b) -> s3.deleteBucketEncryption(r -> r.bucket(b))),
         new S3Call(
             "GetBucketLifecycle",
             READ,

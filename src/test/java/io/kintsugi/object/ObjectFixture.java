@@ -12,6 +12,7 @@ import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -188,6 +189,25 @@ public final class ObjectFixture extends VerticleBase {
         BodyEnd.END);
   }
 
+  Future<ObjectStored> putEncrypted(String key, Buffer body, long sizeBytes) {
+    return sendRequest(
+        ObjectContract.PUT_OBJECT,
+        (offer, _) ->
+            new PutObject(
+                BUCKET,
+                key,
+                sizeBytes,
+                null,
+                Map.of(),
+                Map.of(),
+                WritePrecondition.NONE,
+                offer,
+                Map.of(),
+                EncryptionRequest.SSE_S3),
+        body,
+        BodyEnd.END);
+  }
+
   Future<ObjectStored> putAndAbort(String key, Buffer body, long sizeBytes) {
     return putWithoutMetadata(key, body, sizeBytes, BodyEnd.ABORT);
   }
@@ -326,7 +346,9 @@ public final class ObjectFixture extends VerticleBase {
             "whole",
             UPLOAD,
             1,
-            "whole");
+            "whole",
+            null,
+            null);
     return env().bus().request(ObjectContract.COPY_PART, request);
   }
 

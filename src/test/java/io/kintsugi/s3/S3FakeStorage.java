@@ -156,6 +156,7 @@ public final class S3FakeStorage extends VerticleBase {
                     BodyChecksum.decode(source.trailer())),
                 bytes.length,
                 null,
+                null,
                 null));
   }
 
@@ -233,7 +234,8 @@ public final class S3FakeStorage extends VerticleBase {
         uploads.put(request.uploadId(), request.number(), bytes, null),
         bytes.length,
         null,
-        catalog.publicId(request.sourceBucket(), from));
+        catalog.publicId(request.sourceBucket(), from),
+        null);
   }
 
   private static void require(

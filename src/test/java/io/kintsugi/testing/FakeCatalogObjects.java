@@ -3,6 +3,7 @@ package io.kintsugi.testing;
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
@@ -541,7 +542,9 @@ public final class FakeCatalogObjects {
   }
 
   private static ObjectEntry filterSegments(ObjectEntry entry, @Nullable ByteRange range) {
-    if (range == null || range.first() == null) {
+    if (range == null
+        || range.first() == null
+        || EncryptionMetadata.isEncrypted(entry.info().headers())) {
       return entry;
     }
     long first = range.first();

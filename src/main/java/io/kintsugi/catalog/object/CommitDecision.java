@@ -3,6 +3,7 @@ package io.kintsugi.catalog.object;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -130,7 +131,8 @@ public sealed interface CommitDecision {
     SqlIds.requireKey(request.key());
     requireInfo(request.info());
     SqlIds.uuid(request.versionId());
-    requireSegments(request.sessionId(), request.segments(), request.info().sizeBytes());
+    requireSegments(request.sessionId(), request.segments());
+    requireSize(request.segments(), EncryptionMetadata.storedBytes(request.info()));
     if (!request.segments().getFirst().writeId().equals(request.versionId())) {
       throw CatalogErrors.invalid("The version id must equal the write id of the first segment");
     }
@@ -156,7 +158,7 @@ public sealed interface CommitDecision {
     }
   }
 
-  static void requireSegments(String sessionId, List<Segment> segments, long sizeBytes) {
+  static void requireSegments(String sessionId, List<Segment> segments) {
     long offset = 0;
     if (segments.isEmpty()) {
       throw CatalogErrors.invalid("At least one segment is required");
@@ -170,8 +172,13 @@ public sealed interface CommitDecision {
       requireIdOfSession(sessionId, segment.writeId());
       requireShards(sessionId, segment);
     }
-    if (offset != sizeBytes) {
-      throw CatalogErrors.invalid("The segments total " + offset + " bytes, expected " + sizeBytes);
+  }
+
+  static void requireSize(List<Segment> segments, long storedBytes) {
+    long total = segments.stream().mapToLong(Segment::sizeBytes).sum();
+    if (total != storedBytes) {
+      throw CatalogErrors.invalid(
+          "The segments total " + total + " bytes, expected " + storedBytes);
     }
   }
 

@@ -16,6 +16,7 @@ import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.checksum.MultipartChecksum;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
@@ -36,6 +37,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -243,12 +245,15 @@ public final class MultipartCompleter {
         MultipartChecksum.resolve(
             locked.request(), ChecksumScheme.fromHeaders(info.headers()), locked::checksumOf);
     long size = locked.parts().stream().mapToLong(StoredPart::sizeBytes).sum();
+    var partSizes = new TreeMap<Integer, Long>();
+    locked.parts().forEach(part -> partSizes.put(part.number(), part.sizeBytes()));
     return ObjectRowMapper.truncateToMicros(
         new ObjectInfo(
             size,
             etag,
             info.contentType(),
-            StoredHeaders.withChecksum(info.headers(), checksum),
+            EncryptionMetadata.withParts(
+                StoredHeaders.withChecksum(info.headers(), checksum), partSizes),
             info.metadata(),
             env.clock().instant(),
             info.attributes()));
@@ -276,7 +281,7 @@ public final class MultipartCompleter {
       ChangeSequencer.NewVersion newVersion) {
     var parts = locked.parts();
     var versionId = newVersion.versionId();
-    var partPositions = partPositions(parts);
+    var partPositions = partPositions(parts, newVersion.info());
     var superseded =
         transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
     return setHead(tx, replaces, newVersion)
@@ -317,14 +322,14 @@ public final class MultipartCompleter {
         : encoded.toArray(String[]::new);
   }
 
-  private static UnnestParameters partPositions(List<StoredPart> parts) {
+  private static UnnestParameters partPositions(List<StoredPart> parts, ObjectInfo info) {
     var params = new UnnestParameters(ID, INT, LONG);
     int ordinal = 0;
     long offset = 0;
     for (var part : parts) {
       params.add(part.partId(), ordinal, offset);
       ordinal += part.segments();
-      offset += part.sizeBytes();
+      offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
     }
     return params;
   }

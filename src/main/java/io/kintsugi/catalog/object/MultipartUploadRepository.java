@@ -8,6 +8,7 @@ import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
@@ -209,6 +210,10 @@ public final class MultipartUploadRepository {
                               BodyChecksum.checksumOf(request.checksum())));
                     }
                     var upload = requireOpen(uploads.result(), request.uploadId());
+                    CommitDecision.requireSize(
+                        request.segments(),
+                        EncryptionMetadata.storedBytes(
+                            toUpload(upload).info().headers(), request.sizeBytes()));
                     requireSession(request, sessions.result());
                     if (!markedForDeletion.result().isEmpty()) {
                       throw PackDeletionFence.packMarkedForDeletion();
@@ -236,7 +241,7 @@ public final class MultipartUploadRepository {
     if (!MultipartPartValidator.isMd5(request.etag())) {
       throw CatalogErrors.invalid("The part ETag must be an MD5 digest of 32 hex digits");
     }
-    CommitDecision.requireSegments(request.sessionId(), request.segments(), request.sizeBytes());
+    CommitDecision.requireSegments(request.sessionId(), request.segments());
   }
 
   private static Future<Part> writePart(

@@ -6,6 +6,7 @@ import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
@@ -57,22 +58,24 @@ public final class ObjectRepository {
 
   public Future<ObjectEntry> find(FindObject request) {
     return findVersion(request.bucket(), request.key(), request.versionId())
-        .compose(row ->
-            findSegments(row, request.range())
-                .map(segments ->
-                    new ObjectEntry(
-                        request.bucket(),
-                        request.key(),
-                        SqlIds.hex(row.getUUID("version_id")),
-                        ObjectRowMapper.toObjectInfo(row),
-                        segments,
-                        ObjectRowMapper.publicId(row))));
+        .compose(row -> {
+          var info = ObjectRowMapper.toObjectInfo(row);
+          return findSegments(row, info, request.range())
+              .map(segments ->
+                  new ObjectEntry(
+                      request.bucket(),
+                      request.key(),
+                      SqlIds.hex(row.getUUID("version_id")),
+                      info,
+                      segments,
+                      ObjectRowMapper.publicId(row)));
+        });
   }
 
   /// Loads only the segments in the range, since an object can have 10,000 parts.
-  private Future<List<Segment>> findSegments(Row row, @Nullable ByteRange range) {
+  private Future<List<Segment>> findSegments(Row row, ObjectInfo info, @Nullable ByteRange range) {
     var owner = row.getUUID("version_id");
-    if (range == null) {
+    if (range == null || !range.hasBounds()) {
       return SegmentRowMapper.findByOwner(db, owner, -1, Long.MAX_VALUE);
     }
     @Nullable Long suffix = range.suffixBytes();
@@ -80,8 +83,13 @@ public final class ObjectRepository {
         suffix == null
             ? requireNonNullElse(range.first(), -1L)
             : row.getLong("size_bytes") - suffix;
-    return SegmentRowMapper.findByOwner(
-        db, owner, first, requireNonNullElse(range.last(), Long.MAX_VALUE));
+    long last = requireNonNullElse(range.last(), Long.MAX_VALUE);
+    if (EncryptionMetadata.isEncrypted(info.headers())) {
+      var stored = EncryptionMetadata.layout(info).widen(first, last);
+      return SegmentRowMapper.findByOwner(
+          db, owner, stored.offset(), stored.offset() + stored.lengthBytes() - 1);
+    }
+    return SegmentRowMapper.findByOwner(db, owner, first, last);
   }
 
   public Future<ObjectHead> head(HeadObject request) {

@@ -13,6 +13,7 @@ import io.kintsugi.catalog.object.MultipartCompleter.UploadCompleted;
 import io.kintsugi.catalog.object.MultipartPartValidator;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
@@ -133,7 +134,7 @@ final class UploadReplayer {
       partPositions.add(part.partId(), ordinal, offset);
       partRefs.add(new PartRef(body.parts().get(i).number(), part.etag()));
       ordinal += part.segments();
-      offset += part.sizeBytes();
+      offset += EncryptionMetadata.storedBytes(body.info().headers(), part.sizeBytes());
     }
     var version =
         new ReplayedVersion(

@@ -263,7 +263,8 @@ public final class CatalogContract {
   ///
   /// @param versionId null for the current version; the string `"null"` for the version written
   ///   while versioning was off
-  /// @param range null for the entire object
+  /// @param range null for the entire object. In an encrypted object it may count plaintext or
+  ///   stored bytes, because the segments for both are returned.
   public record FindObject(
       String bucket,
       String key,

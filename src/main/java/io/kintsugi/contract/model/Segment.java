@@ -8,6 +8,7 @@ import java.util.List;
 /// @param ordinal the position in the version, from 0
 /// @param writeId 32 hex digits, unique to each write
 /// @param offset the byte offset in the object, or in the part for an uploaded part
+/// @param sizeBytes the stored size; like `offset`, it counts ciphertext in an encrypted object
 /// @param layout the layout as written, which may be narrower than the bucket's
 /// @param footerSha256 the hex digest of the footer, which is identical in all shards
 /// @param shardSha256 the hex digest of each shard's header and blocks, by shard index

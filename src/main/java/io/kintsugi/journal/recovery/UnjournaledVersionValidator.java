@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -72,7 +73,7 @@ final class UnjournaledVersionValidator {
   }
 
   private static ImportVersion toAdoptRequest(
-      PartialManifest draft, @Nullable String etag, long sizeBytes, List<Segment> segments) {
+      PartialManifest draft, @Nullable String etag, long storedBytes, List<Segment> segments) {
     var attributes = draft.attributes();
     return new ImportVersion(
         draft.bucket(),
@@ -80,7 +81,7 @@ final class UnjournaledVersionValidator {
         Objects.requireNonNull(draft.version(), "manifest has no version"),
         VersionAttributes.fromFooterHeaders(
             new ObjectInfo(
-                sizeBytes,
+                EncryptionMetadata.plaintextBytes(attributes.headers(), storedBytes),
                 Objects.requireNonNull(etag, "last segment has no ETag"),
                 attributes.contentType(),
                 attributes.headers(),

@@ -13,13 +13,23 @@ import java.util.HexFormat;
 public final class EtagHasher {
   private final OrderedComputeQueue queue;
   private final MessageDigest md5 = newMd5();
+  private final boolean enabled;
 
   public EtagHasher(RuntimeEnvironment env) {
+    this(env, true);
+  }
+
+  /// @param enabled false to ignore all data, if the ETag is computed elsewhere
+  EtagHasher(RuntimeEnvironment env, boolean enabled) {
     queue = new OrderedComputeQueue(env);
+    this.enabled = enabled;
   }
 
   /// Hashes the data cells of a completely filled stripe.
   Future<Void> add(StripeLayout stripeLayout, StripeBuffer stripe) {
+    if (!enabled) {
+      return Future.succeededFuture();
+    }
     return queue.submit(
         stripeLayout.stripeBytes(stripe.number()),
         () -> {
@@ -35,6 +45,9 @@ public final class EtagHasher {
 
   /// Hashes an array, which must not be modified afterwards.
   Future<Void> add(byte[] bytes) {
+    if (!enabled) {
+      return Future.succeededFuture();
+    }
     return queue.submit(
         bytes.length,
         () -> {

@@ -2,6 +2,7 @@ package io.kintsugi.object.write;
 
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.ObjectContract.ObjectStored;
@@ -112,7 +113,13 @@ public final class ObjectCommitter {
                 env.bus()
                     .request(CatalogMultipartContract.COMMIT_PART, request, requestTimeoutMillis()))
         .onSuccess(_ -> notifyHealerIfDegraded(result))
-        .map(part -> new PartStored(part.etag(), part.sizeBytes(), part.checksum(), null));
+        .map(part ->
+            new PartStored(
+                part.etag(),
+                part.sizeBytes(),
+                part.checksum(),
+                null,
+                EncryptionMetadata.mode(job.attributes().headers())));
   }
 
   /// Commits are idempotent by write id, so they are retried until the outcome is known. After the

@@ -14,10 +14,12 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
+import io.kintsugi.object.encryption.EncryptingStream;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -33,13 +35,14 @@ public final class ObjectDataWriter {
   private final WriteId versionId;
   private final Bucket bucket;
   private final EtagHasher etagHasher;
+  private final @Nullable EncryptingStream encryptor;
   private final List<Segment> segments = new ArrayList<>();
   private @Nullable SegmentSink segment;
   private @Nullable KintsugiException failure;
   private long offset;
   private long receivedBytes;
 
-  /// The written segments and the hex MD5 of all their data.
+  /// The written segments and the ETag, which is a hex MD5.
   public record WriteResult(String versionId, String etag, List<Segment> segments) {
     int degradedSegmentCount() {
       return (int)
@@ -61,7 +64,18 @@ public final class ObjectDataWriter {
     this.bucket = bucket;
     session = reservation.session();
     versionId = reservation.writeId();
-    etagHasher = new EtagHasher(context.env());
+    var dataKey = job.dataKey();
+    var upload = job.upload();
+    encryptor =
+        dataKey == null
+            ? null
+            : new EncryptingStream(
+                context.env(),
+                dataKey,
+                upload == null ? 0 : upload.part(),
+                job.sizeBytes(),
+                this::writeCiphertext);
+    etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
   }
 
   /// Completes when the first segment is ready for data.
@@ -146,7 +160,7 @@ public final class ObjectDataWriter {
   }
 
   private PartialManifest draftManifest(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
-    boolean last = !job.isPart() && offset + sizeBytes == job.sizeBytes();
+    boolean last = !job.isPart() && offset + sizeBytes == job.storedBytes();
     return new PartialManifest(
         writeId,
         job.bucket(),
@@ -168,7 +182,11 @@ public final class ObjectDataWriter {
     if (!session.isValid(context.env().nanos())) {
       return Future.failedFuture(sessionLost());
     }
-    return write(bytes, 0);
+    return encryptor == null ? write(bytes, 0) : encryptor.write(bytes);
+  }
+
+  private Future<Void> writeCiphertext(Buffer bytes) {
+    return write(bytes, 0).onSuccess(_ -> BufferLease.release(bytes));
   }
 
   private Future<Void> write(Buffer bytes, int from) {
@@ -195,17 +213,34 @@ public final class ObjectDataWriter {
 
   /// Checks the declared size and seals the last segment.
   Future<WriteResult> finish() {
-    var current = segment;
-    if (failure != null || current == null) {
-      return Future.failedFuture(failure != null ? failure : notOpen());
+    if (failure != null) {
+      return Future.failedFuture(failure);
     }
     if (receivedBytes != job.sizeBytes()) {
       return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
     }
-    return etagHasher.finish().compose(md5 -> finish(current, md5));
+    return finishBody().compose(this::finish);
   }
 
-  private Future<WriteResult> finish(SegmentSink current, String md5) {
+  /// Writes any buffered ciphertext and returns the ETag.
+  private Future<String> finishBody() {
+    var stream = encryptor;
+    if (stream == null) {
+      return etagHasher.finish();
+    }
+    return stream
+        .finish()
+        .compose(_ ->
+            stream.hashesPlaintext()
+                ? Future.succeededFuture(stream.plaintextMd5())
+                : etagHasher.finish());
+  }
+
+  private Future<WriteResult> finish(String md5) {
+    var current = segment;
+    if (failure != null || current == null) {
+      return Future.failedFuture(failure != null ? failure : notOpen());
+    }
     return current
         .finish(job.isPart() ? null : md5, job.isPart() ? md5 : null)
         .map(finished -> {

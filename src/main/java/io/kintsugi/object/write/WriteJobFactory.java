@@ -1,12 +1,17 @@
 package io.kintsugi.object.write;
 
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.model.CustomerKey;
+import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.PartialManifest.Upload;
 import io.vertx.core.Future;
@@ -16,31 +21,74 @@ import org.jspecify.annotations.Nullable;
 /// Validates write requests and converts them to [WriteJob]s.
 public final class WriteJobFactory {
   private final RuntimeEnvironment env;
+  private final ClusterKey clusterKey;
 
-  public WriteJobFactory(RuntimeEnvironment env) {
+  public WriteJobFactory(RuntimeEnvironment env, ClusterKey clusterKey) {
     this.env = env;
+    this.clusterKey = clusterKey;
   }
 
   /// Creates the job for a single-part object.
   ///
   /// @param info supplies the content type, headers, user metadata and version attributes
-  public Future<WriteJob> forObject(String bucket, String key, long sizeBytes, ObjectInfo info) {
-    return create(bucket, key, sizeBytes, info, null);
+  public Future<WriteJob> forObject(
+      String bucket,
+      String key,
+      long sizeBytes,
+      ObjectInfo info,
+      @Nullable EncryptionRequest encryption) {
+    // The info of a copy may describe the encryption of its source.
+    var headers = EncryptionMetadata.strip(info.headers());
+    if (encryption == null) {
+      return create(bucket, key, sizeBytes, info.withHeaders(headers), null, null);
+    }
+    var dataKey = DataKey.generate(clusterKey, encryption, bucket, key);
+    var encrypted = info.withHeaders(EncryptionMetadata.withKey(headers, dataKey.wrapped()));
+    return create(bucket, key, sizeBytes, encrypted, null, dataKey);
   }
 
   /// A part inherits the attributes of its upload, so that every shard is self-describing.
   public Future<WriteJob> forPart(
-      String bucket, String key, String uploadId, int number, long sizeBytes) {
+      String bucket,
+      String key,
+      String uploadId,
+      int number,
+      long sizeBytes,
+      @Nullable CustomerKey customerKey) {
     return env.bus()
         .request(CatalogMultipartContract.FIND_UPLOAD, new FindUpload(bucket, key, uploadId))
-        .compose(
-            upload -> create(bucket, key, sizeBytes, upload.info(), new PartId(uploadId, number)));
+        .compose(upload ->
+            create(
+                bucket,
+                key,
+                sizeBytes,
+                upload.info(),
+                new PartId(uploadId, number),
+                openUploadKey(bucket, key, upload.info(), customerKey)));
+  }
+
+  /// Unlike a read, a part with the wrong key is an invalid request in S3.
+  private @Nullable DataKey openUploadKey(
+      String bucket, String key, ObjectInfo upload, @Nullable CustomerKey customerKey) {
+    try {
+      return DataKey.open(clusterKey, customerKey, bucket, key, upload.headers());
+    } catch (KintsugiException e) {
+      throw e.is(FailureCode.INTERNAL_ERROR)
+          ? e
+          : invalid("The encryption parameters of the part do not match those of its upload.")
+              .withCause(e);
+    }
   }
 
   private record PartId(String uploadId, int number) {}
 
   private Future<WriteJob> create(
-      String bucket, String key, long sizeBytes, ObjectInfo info, @Nullable PartId part) {
+      String bucket,
+      String key,
+      long sizeBytes,
+      ObjectInfo info,
+      @Nullable PartId part,
+      @Nullable DataKey dataKey) {
     if (sizeBytes < 0) {
       return Future.failedFuture(invalid("The body size must not be negative"));
     }
@@ -51,7 +99,7 @@ public final class WriteJobFactory {
               info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
       var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
       return Future.succeededFuture(
-          new WriteJob(bucket, key, sizeBytes, attributes, upload, created));
+          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, dataKey));
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(invalid(String.valueOf(e.getMessage())).withCause(e));
     }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StripeLayout;
+import io.kintsugi.object.encryption.CipherStream;
 import io.kintsugi.object.support.BucketConfigCache;
 import io.vertx.core.Future;
 import java.util.function.Function;
@@ -51,7 +52,7 @@ public final class WritePipeline {
 
   public <A> Future<A> write(WriteJob job, Body<A> body) {
     var result = sessions.acquire().compose(session -> write(job, body, session.reserve()));
-    if (job.sizeBytes() <= context.config().maxPackedBytes()) {
+    if (job.storedBytes() <= context.config().maxPackedBytes()) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());
     }
@@ -94,8 +95,10 @@ public final class WritePipeline {
   }
 
   private static long memoryBytes(WriteJob job, Bucket bucket) {
-    var geometry = RedundancyPolicy.of(bucket).geometry(job.sizeBytes());
-    long shardBytes = job.sizeBytes() / geometry.k() + OVERHEAD_BYTES;
-    return geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
+    var geometry = RedundancyPolicy.of(bucket).geometry(job.storedBytes());
+    long shardBytes = job.storedBytes() / geometry.k() + OVERHEAD_BYTES;
+    long cipherBytes = job.dataKey() == null ? 0 : CipherStream.memoryBytes(job.sizeBytes());
+    return cipherBytes
+        + geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
   }
 }

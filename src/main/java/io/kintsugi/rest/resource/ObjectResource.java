@@ -2,12 +2,15 @@ package io.kintsugi.rest.resource;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.InspectSegment;
 import io.kintsugi.contract.HealContract.InspectedShard;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.PutObject;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -20,6 +23,7 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetSegmentHisto
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.Repair;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.SegmentHistory;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
@@ -39,6 +43,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to list, download, upload and delete the current version of objects, and to show
@@ -129,7 +134,10 @@ public final class ObjectResource {
     if (httpRequest.isHead()) {
       return env.bus()
           .request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket, key, null))
-          .map(head -> new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info())));
+          .map(head -> {
+            DataKey.verifyCustomerKey(null, bucket, key, head.info().headers());
+            return new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info()));
+          });
     }
     var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     bytes.pause();
@@ -167,13 +175,37 @@ public final class ObjectResource {
     var key = requireKey(httpRequest);
     var type = httpRequest.header("Content-Type");
     var condition = ContentRequests.condition(httpRequest);
-    return ContentRequests.upload(
-            env,
-            httpRequest,
-            ObjectContract.PUT_OBJECT,
-            (size, body) ->
-                new PutObject(bucket, key, size, type, Map.of(), Map.of(), condition, body))
+    // Pauses the body during the lookup.
+    httpRequest.bodyStream();
+    return defaultEncryption(bucket)
+        .compose(encryption ->
+            ContentRequests.upload(
+                env,
+                httpRequest,
+                ObjectContract.PUT_OBJECT,
+                (size, body) ->
+                    new PutObject(
+                        bucket,
+                        key,
+                        size,
+                        type,
+                        Map.of(),
+                        Map.of(),
+                        condition,
+                        body,
+                        Map.of(),
+                        encryption.orElse(null))))
         .map(stored -> RestResponse.data(toJson(key, stored.info())));
+  }
+
+  private Future<Optional<EncryptionRequest>> defaultEncryption(String bucket) {
+    return env.bus()
+        .request(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+            new CatalogAttributeContract.GetBucketDocuments(bucket))
+        .map(stored ->
+            Optional.ofNullable(stored.documents().get(BucketDocumentKind.ENCRYPTION))
+                .map(_ -> EncryptionRequest.SSE_S3));
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {

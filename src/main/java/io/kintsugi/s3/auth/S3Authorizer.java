@@ -52,6 +52,9 @@ public final class S3Authorizer {
       case S3Operation.PutBucketVersioning op ->
           bucket(S3Action.PUT_BUCKET_VERSIONING, op.bucket());
       case S3Operation.GetBucketSetting op -> bucket(readAction(op.setting(), false), op.bucket());
+      case S3Operation.GetBucketEncryption op -> bucket(S3Action.GET_ENCRYPTION, op.bucket());
+      case S3Operation.PutBucketEncryption op -> bucket(S3Action.PUT_ENCRYPTION, op.bucket());
+      case S3Operation.DeleteBucketEncryption op -> bucket(S3Action.PUT_ENCRYPTION, op.bucket());
       case S3Operation.ListObjectsV1 op -> bucket(S3Action.LIST_BUCKET, op.bucket());
       case S3Operation.ListObjectsV2 op -> bucket(S3Action.LIST_BUCKET, op.bucket());
       case S3Operation.ListObjectVersions op -> bucket(S3Action.LIST_BUCKET_VERSIONS, op.bucket());
@@ -92,7 +95,7 @@ public final class S3Authorizer {
     return switch (setting) {
       case ACCELERATE -> S3Action.GET_ACCELERATE;
       case CORS -> S3Action.GET_BUCKET_CORS;
-      case ENCRYPTION -> S3Action.GET_ENCRYPTION;
+
       case LEGAL_HOLD -> S3Action.GET_OBJECT_LEGAL_HOLD;
       case LOGGING -> S3Action.GET_BUCKET_LOGGING;
       case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;

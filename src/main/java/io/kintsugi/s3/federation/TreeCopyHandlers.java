@@ -17,11 +17,13 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.ObjectSource;
 import io.kintsugi.s3.handler.PutHandlers;
+import io.kintsugi.s3.handler.RequestEncryption;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.CopySource;
+import io.kintsugi.s3.protocol.EncryptionHeaders;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
@@ -31,6 +33,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.time.Instant;
+import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -115,6 +118,7 @@ public final class TreeCopyHandlers {
               new CopyResult(stored.entry().etag(), stored.entry().fingerprint().modified(), null));
     }
     var targetInfo = info == null ? opened.info() : info;
+    var encryption = RequestEncryption.forNewObject(context);
     return env.bus()
         .requestWithBody(
             sink,
@@ -127,9 +131,12 @@ public final class TreeCopyHandlers {
                 ObjectHeaders.parseCopyOptions(context.head()).targetHeaders(opened.info(), info),
                 targetInfo.metadata(),
                 condition,
-                sink.offer()))
+                sink.offer(),
+                Map.of(),
+                encryption))
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
+          RequestEncryption.addResponseHeaders(context, stored.info());
           return new CopyResult(
               stored.info().etag(),
               stored.info().created(),
@@ -155,7 +162,7 @@ public final class TreeCopyHandlers {
                   copy.source(),
                   range,
                   _ -> scheme == null ? null : scheme.algorithm(),
-                  (opened, sink) -> writePart(upload, copy.number(), opened, sink));
+                  (opened, sink) -> writePart(context, upload, copy.number(), opened, sink));
             });
     return keepAlive.respond(
         context.exchange(),
@@ -164,6 +171,7 @@ public final class TreeCopyHandlers {
   }
 
   private Future<CopyResult> writePart(
+      S3RequestContext context,
       CatalogMultipartContract.Upload upload,
       int number,
       ObjectContract.ObjectOpened opened,
@@ -178,7 +186,9 @@ public final class TreeCopyHandlers {
                 upload.uploadId(),
                 number,
                 opened.lengthBytes(),
-                sink.offer()))
+                sink.offer(),
+                EncryptionHeaders.customerKey(context.head())))
+        .onSuccess(stored -> RequestEncryption.addResponseHeaders(context, stored.encryption()))
         .map(stored -> new CopyResult(stored.etag(), env.clock().instant(), stored.checksum()));
   }
 
@@ -188,6 +198,7 @@ public final class TreeCopyHandlers {
       ByteRange range,
       Function<ObjectInfo, @Nullable ChecksumAlgorithm> algorithmForSource,
       BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
+    var customerKey = EncryptionHeaders.sourceCustomerKey(context.head());
     var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     stream.pause();
     ObjectSource objectSource =
@@ -198,7 +209,12 @@ public final class TreeCopyHandlers {
         .open(
             context.exchange(),
             new ObjectContract.GetObject(
-                source.bucket(), source.key(), source.versionId(), range, stream.ticket()))
+                source.bucket(),
+                source.key(),
+                source.versionId(),
+                range,
+                stream.ticket(),
+                customerKey))
         .compose(opened -> {
           var result =
               ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)

@@ -64,6 +64,10 @@ public final class TreeHandlers {
           findTree(bucket)
               .compose(
                   _ -> Future.failedFuture(S3GatewayException.of(S3ErrorCode.NO_SUCH_LIFECYCLE)));
+      case S3Operation.GetBucketEncryption(var bucket) ->
+          findTree(bucket)
+              .compose(
+                  _ -> Future.failedFuture(S3GatewayException.of(S3ErrorCode.NO_SUCH_ENCRYPTION)));
       case S3Operation.GetBucketSetting get ->
           findTree(get.bucket())
               .onSuccess(

@@ -17,6 +17,7 @@ import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ChecksumHeaders;
 import io.kintsugi.s3.protocol.CopySource;
+import io.kintsugi.s3.protocol.EncryptionHeaders;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
@@ -66,6 +67,7 @@ public final class CopyHandlers {
               var exchange = context.exchange();
               PutHandlers.addVersionHeader(exchange, stored.publicId());
               exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
+              RequestEncryption.addResponseHeaders(context, stored.info());
               var xml =
                   XmlWriter.document("CopyObjectResult")
                       .put("LastModified", stored.info().created())
@@ -79,6 +81,8 @@ public final class CopyHandlers {
 
   private static boolean changesSettings(S3RequestHead head) {
     return head.header(StoredHeaders.STORAGE_CLASS) != null
+        || EncryptionHeaders.parse(head) != null
+        || EncryptionHeaders.sourceCustomerKey(head) != null
         || !ObjectHeaders.parseCopyOptions(head).equals(CopyOptions.NONE);
   }
 
@@ -103,7 +107,9 @@ public final class CopyHandlers {
             context.exchange().id(),
             NewVersionAttributes.of(context),
             List.of(),
-            ObjectHeaders.parseCopyOptions(context.head())));
+            ObjectHeaders.parseCopyOptions(context.head()),
+            EncryptionHeaders.sourceCustomerKey(context.head()),
+            RequestEncryption.forNewObject(context)));
   }
 
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
@@ -127,9 +133,12 @@ public final class CopyHandlers {
                         copy.key(),
                         copy.uploadId(),
                         copy.number(),
-                        context.exchange().id())))
+                        context.exchange().id(),
+                        EncryptionHeaders.sourceCustomerKey(head),
+                        EncryptionHeaders.customerKey(head))))
             .map(stored -> {
               context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
+              RequestEncryption.addResponseHeaders(context, stored.encryption());
               var xml =
                   XmlWriter.document("CopyPartResult")
                       .put("LastModified", env.clock().instant())

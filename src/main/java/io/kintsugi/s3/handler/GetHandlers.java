@@ -15,6 +15,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.http.ResponseBodyStreamer;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ChecksumHeaders;
+import io.kintsugi.s3.protocol.EncryptionHeaders;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.ObjectAttributesQuery;
 import io.kintsugi.s3.protocol.ObjectHeaders;
@@ -150,14 +151,17 @@ public final class GetHandlers {
   public Future<Void> getSetting(S3RequestContext context, S3Operation.GetObjectSetting get) {
     var headRequest =
         new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
-    return find(context, headRequest)
+    return objectSource
+        .head(context.exchange(), headRequest)
         .onSuccess(_ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), true))
         .mapEmpty();
   }
 
   private Future<CatalogContract.ObjectHead> find(
       S3RequestContext context, S3Operation.GetObject get) {
-    return objectSource.head(context.exchange(), get);
+    return objectSource
+        .head(context.exchange(), get)
+        .map(object -> RequestEncryption.verifyCustomerKey(context, object));
   }
 
   private Future<Void> read(S3RequestContext context, S3Operation.GetObject get, int attempt) {
@@ -234,7 +238,12 @@ public final class GetHandlers {
     var range = plan.range();
     var request =
         new ObjectContract.GetObject(
-            get.bucket(), get.key(), get.versionId(), range, source.ticket());
+            get.bucket(),
+            get.key(),
+            get.versionId(),
+            range,
+            source.ticket(),
+            EncryptionHeaders.customerKey(context.head()));
     return objectSource
         .open(exchange, request)
         .compose(opened -> {

@@ -1,5 +1,7 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.ObjectChecksum;
@@ -48,12 +50,27 @@ public final class MultipartHandlers {
     var info =
         ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant())
             .withAttributes(NewVersionAttributes.of(context));
-    return env.bus()
-        .request(
-            CatalogMultipartContract.CREATE_UPLOAD,
-            new CatalogMultipartContract.CreateUpload(create.bucket(), create.key(), info))
+    return withDataKey(context, create, info)
+        .compose(keyed ->
+            env.bus()
+                .request(
+                    CatalogMultipartContract.CREATE_UPLOAD,
+                    new CatalogMultipartContract.CreateUpload(
+                        create.bucket(), create.key(), keyed)))
         .onSuccess(upload -> respondCreated(context, create, upload))
         .mapEmpty();
+  }
+
+  private Future<ObjectInfo> withDataKey(
+      S3RequestContext context, S3Operation.CreateUpload create, ObjectInfo info) {
+    var encryption = RequestEncryption.forNewObject(context);
+    if (encryption == null) {
+      return Future.succeededFuture(info);
+    }
+    var request = new ObjectContract.CreateDataKey(create.bucket(), create.key(), encryption);
+    return env.bus()
+        .request(ObjectContract.CREATE_DATA_KEY, request)
+        .map(key -> info.withHeaders(EncryptionMetadata.withKey(info.headers(), key.value())));
   }
 
   public static void respondCreated(
@@ -61,6 +78,7 @@ public final class MultipartHandlers {
       S3Operation.CreateUpload create,
       CatalogMultipartContract.Upload upload) {
     var exchange = context.exchange();
+    RequestEncryption.addResponseHeaders(context, upload.info());
     var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
     if (scheme != null) {
       scheme.toHeaders().forEach(exchange::addResponseHeader);
@@ -82,6 +100,7 @@ public final class MultipartHandlers {
                   .map(committed -> {
                     PutHandlers.addVersionHeader(context.exchange(), committed.publicId());
                     var info = committed.info();
+                    RequestEncryption.addResponseHeaders(context, info);
                     return completeResult(
                         context, complete, info.etag(), ObjectChecksum.fromHeaders(info.headers()));
                   });

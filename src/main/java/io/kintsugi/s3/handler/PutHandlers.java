@@ -15,6 +15,7 @@ import io.kintsugi.s3.http.RequestBodyPump;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ChecksumHeaders;
+import io.kintsugi.s3.protocol.EncryptionHeaders;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -65,6 +66,7 @@ public final class PutHandlers {
     ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
     var attributes = NewVersionAttributes.of(context);
+    var encryption = RequestEncryption.forNewObject(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     // A checksum from a header also reaches the shard footers. It is verified before the commit.
     var headers =
@@ -86,9 +88,11 @@ public final class PutHandlers {
                             info.metadata(),
                             ReadPreconditions.parseWriteCondition(head),
                             sink.offer(),
-                            attributes))
+                            attributes,
+                            encryption))
                     .map(stored -> {
                       addVersionHeader(context.exchange(), stored.publicId());
+                      RequestEncryption.addResponseHeaders(context, stored.info());
                       return stored.info().etag();
                     }))
         .mapEmpty();
@@ -130,8 +134,12 @@ public final class PutHandlers {
                             put.uploadId(),
                             put.number(),
                             size,
-                            sink.offer()))
-                    .map(ObjectContract.PartStored::etag))
+                            sink.offer(),
+                            EncryptionHeaders.customerKey(context.head())))
+                    .map(stored -> {
+                      RequestEncryption.addResponseHeaders(context, stored.encryption());
+                      return stored.etag();
+                    }))
         .mapEmpty();
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.CopyOptions;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -43,12 +44,7 @@ public final class ObjectHeaders {
 
   /// Headers of unsupported features are rejected instead of ignored.
   private static final List<String> UNSUPPORTED_PREFIXES =
-      List.of(
-          "x-amz-server-side-encryption",
-          "x-amz-object-lock-",
-          "x-amz-copy-source-server-side-encryption",
-          "x-amz-tagging",
-          "x-amz-write-offset-bytes");
+      List.of("x-amz-object-lock-", "x-amz-tagging", "x-amz-write-offset-bytes");
 
   /// The classes with immediate access. They are stored and reported, but all behave alike.
   private static final Set<String> STORAGE_CLASSES =
@@ -189,7 +185,8 @@ public final class ObjectHeaders {
     var headers = new LinkedHashMap<String, String>();
     var type = info.contentType();
     headers.put("content-type", type == null ? DEFAULT_TYPE : type);
-    headers.putAll(StoredHeaders.withChecksum(info.headers(), null));
+    headers.putAll(StoredHeaders.withChecksum(EncryptionMetadata.strip(info.headers()), null));
+    headers.putAll(EncryptionHeaders.forResponse(EncryptionMetadata.mode(info.headers()), head));
     if (fullObject && ChecksumHeaders.isModeEnabled(head)) {
       headers.putAll(ChecksumHeaders.forObject(ObjectChecksum.fromHeaders(info.headers())));
     }

@@ -54,6 +54,10 @@ public enum S3ErrorCode {
       "A bucket with the ownership BucketOwnerEnforced must have a private ACL."),
   INVALID_BUCKET_NAME(400, "InvalidBucketName", "The specified bucket is not valid."),
   INVALID_DIGEST(400, "InvalidDigest", "The Content-MD5 that you specified is not valid."),
+  INVALID_ENCRYPTION_ALGORITHM(
+      400,
+      "InvalidEncryptionAlgorithmError",
+      "The encryption request you specified is not valid. The valid value is AES256."),
   INVALID_PART(
       400,
       "InvalidPart",

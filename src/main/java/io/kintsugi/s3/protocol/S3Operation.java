@@ -99,6 +99,12 @@ public sealed interface S3Operation {
 
   record PutBucketVersioning(String bucket) implements S3Operation {}
 
+  record GetBucketEncryption(String bucket) implements S3Operation {}
+
+  record PutBucketEncryption(String bucket) implements S3Operation {}
+
+  record DeleteBucketEncryption(String bucket) implements S3Operation {}
+
   record ListUploads(
       String bucket,
       ListOptions listOptions,
@@ -154,7 +160,7 @@ public sealed interface S3Operation {
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
     CORS("cors", null, S3ErrorCode.NO_SUCH_CORS),
-    ENCRYPTION("encryption", null, S3ErrorCode.NO_SUCH_ENCRYPTION),
+
     LEGAL_HOLD("legal-hold", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
     LOGGING("logging", "BucketLoggingStatus", null),
     NOTIFICATION("notification", "NotificationConfiguration", null),

@@ -96,6 +96,14 @@ public final class S3OperationParser {
     if (accessOperation != null) {
       return accessOperation;
     }
+    if ("encryption".equals(subResource)) {
+      return switch (head.method()) {
+        case "GET" -> new S3Operation.GetBucketEncryption(bucket);
+        case "PUT" -> new S3Operation.PutBucketEncryption(bucket);
+        case "DELETE" -> new S3Operation.DeleteBucketEncryption(bucket);
+        default -> throw notImplemented(subResource);
+      };
+    }
     if ("lifecycle".equals(subResource)) {
       return switch (head.method()) {
         case "GET" -> new S3Operation.GetBucketLifecycle(bucket);

@@ -288,7 +288,7 @@ class S3WireTest {
   @Test
   void rejectsUnsupportedFeatureHeaders() throws IOException {
     for (var header :
-        new String[] {"x-amz-server-side-encryption", "x-amz-tagging", "x-amz-object-lock-mode"}) {
+        new String[] {"x-amz-write-offset-bytes", "x-amz-tagging", "x-amz-object-lock-mode"}) {
       assertThat(put("refused", UNSIGNED, Map.of("Content-Length", "1", header, "AES256"), "x"))
           .isEqualTo("501 NotImplemented");
     }

@@ -1,0 +1,188 @@
+package io.kintsugi.common.encryption;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
+import com.google.crypto.tink.subtle.Random;
+import com.google.crypto.tink.subtle.StreamSegmentDecrypter;
+import com.google.crypto.tink.subtle.StreamSegmentEncrypter;
+import io.kintsugi.contract.model.CustomerKey;
+import io.kintsugi.contract.model.EncryptionMode;
+import io.kintsugi.contract.model.EncryptionRequest;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ClusterKey;
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// The random key that encrypts one object version or all parts of one upload.
+///
+/// It is stored only in wrapped form, with the bucket and key as associated data. Both the data and
+/// the wrapped key are ciphertexts of Tink's AES-256-GCM-HKDF streaming AEAD. Tink derives a new
+/// AES key from a random salt for every ciphertext, so neither a repeated part nor any number of
+/// objects can reuse a nonce.
+public final class DataKey {
+  private static final int KEY_BYTES = 32;
+
+  private final AesGcmHkdfStreaming aead;
+  private final EncryptionMode mode;
+  private final String wrapped;
+
+  private DataKey(byte[] secret, EncryptionMode mode, String wrapped)
+      throws GeneralSecurityException {
+    aead = newAead(secret);
+    this.mode = mode;
+    this.wrapped = wrapped;
+  }
+
+  /// Generates the key of a new object or upload.
+  public static DataKey generate(
+      ClusterKey clusterKey, EncryptionRequest request, String bucket, String key) {
+    var secret = Random.randBytes(KEY_BYTES);
+    var customerKey = request.customerKey();
+    var context = wrappingContext(bucket, key);
+    try {
+      return customerKey == null
+          ? new DataKey(
+              secret,
+              EncryptionMode.SSE_S3,
+              prefix(clusterKey) + wrap(clusterKey.objectWrappingKey(), context, secret))
+          : new DataKey(
+              secret,
+              EncryptionMode.SSE_C,
+              EncryptionMetadata.SSE_C_PREFIX + wrap(decode(customerKey), context, secret));
+    } catch (GeneralSecurityException e) {
+      throw KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot create a data key")
+          .withCause(e);
+    }
+  }
+
+  /// Unwraps the key of an object or upload, or returns null if it is not encrypted. Fails like
+  /// [#verifyCustomerKey].
+  ///
+  /// @param headers the stored headers of the object or upload
+  public static @Nullable DataKey open(
+      ClusterKey clusterKey,
+      @Nullable CustomerKey customerKey,
+      String bucket,
+      String key,
+      Map<String, String> headers) {
+    var opened = openWithCustomerKey(customerKey, bucket, key, headers);
+    var wrapped = headers.get(EncryptionMetadata.KEY_HEADER);
+    if (opened != null || wrapped == null) {
+      return opened;
+    }
+    try {
+      var secret = unwrap(clusterKey.objectWrappingKey(), wrappingContext(bucket, key), wrapped);
+      return new DataKey(secret, EncryptionMode.SSE_S3, wrapped);
+    } catch (GeneralSecurityException e) {
+      throw KintsugiException.of(
+              FailureCode.INTERNAL_ERROR,
+              "Cannot unwrap the data key of %s/%s: it was not wrapped with this cluster key"
+                  .formatted(bucket, key))
+          .withCause(e);
+    }
+  }
+
+  /// Checks that a request has the customer key of an object. Throws `INVALID_REQUEST` if the key
+  /// is missing or the object has none, and `FORBIDDEN` if it is wrong.
+  public static void verifyCustomerKey(
+      @Nullable CustomerKey customerKey, String bucket, String key, Map<String, String> headers) {
+    openWithCustomerKey(customerKey, bucket, key, headers);
+  }
+
+  private static @Nullable DataKey openWithCustomerKey(
+      @Nullable CustomerKey customerKey, String bucket, String key, Map<String, String> headers) {
+    boolean required = EncryptionMetadata.mode(headers) == EncryptionMode.SSE_C;
+    if (required != (customerKey != null)) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          required
+              ? "The object is encrypted with a customer-provided key (SSE-C). Use the S3 API and"
+                  + " send that key with the request."
+              : "The encryption parameters are not applicable to this object.");
+    }
+    if (customerKey == null) {
+      return null;
+    }
+    var wrapped = Objects.requireNonNull(headers.get(EncryptionMetadata.KEY_HEADER));
+    try {
+      var secret = unwrap(decode(customerKey), wrappingContext(bucket, key), wrapped);
+      return new DataKey(secret, EncryptionMode.SSE_C, wrapped);
+    } catch (GeneralSecurityException e) {
+      throw KintsugiException.of(
+              FailureCode.FORBIDDEN,
+              "Requests specifying Server Side Encryption with Customer provided keys must provide"
+                  + " the correct secret key.")
+          .withCause(e);
+    }
+  }
+
+  public EncryptionMode mode() {
+    return mode;
+  }
+
+  /// Returns the form that is safe to store.
+  public String wrapped() {
+    return wrapped;
+  }
+
+  /// Starts a new ciphertext that can be decrypted only as this part.
+  public StreamSegmentEncrypter newEncrypter(int partNumber) throws GeneralSecurityException {
+    return aead.newStreamSegmentEncrypter(partContext(partNumber));
+  }
+
+  public StreamSegmentDecrypter newDecrypter(int partNumber, ByteBuffer header)
+      throws GeneralSecurityException {
+    StreamSegmentDecrypter decrypter = aead.newStreamSegmentDecrypter();
+    decrypter.init(header, partContext(partNumber));
+    return decrypter;
+  }
+
+  private static String wrap(byte[] wrappingKey, byte[] context, byte[] secret)
+      throws GeneralSecurityException {
+    StreamSegmentEncrypter encrypter = newAead(wrappingKey).newStreamSegmentEncrypter(context);
+    var ciphertext = ByteBuffer.allocate((int) CipherLayout.storedBytes(KEY_BYTES));
+    ciphertext.put(encrypter.getHeader());
+    encrypter.encryptSegment(ByteBuffer.wrap(secret), true, ciphertext);
+    return Base64.getEncoder().encodeToString(ciphertext.array());
+  }
+
+  private static byte[] unwrap(byte[] wrappingKey, byte[] context, String wrapped)
+      throws GeneralSecurityException {
+    var ciphertext =
+        ByteBuffer.wrap(
+            Base64.getDecoder().decode(wrapped.substring(wrapped.lastIndexOf('.') + 1)));
+    StreamSegmentDecrypter decrypter = newAead(wrappingKey).newStreamSegmentDecrypter();
+    decrypter.init(ciphertext.slice(0, CipherLayout.HEADER_BYTES), context);
+    var secret = new byte[KEY_BYTES];
+    decrypter.decryptSegment(
+        ciphertext.position(CipherLayout.HEADER_BYTES), 0, true, ByteBuffer.wrap(secret));
+    return secret;
+  }
+
+  private static AesGcmHkdfStreaming newAead(byte[] secret) throws GeneralSecurityException {
+    return new AesGcmHkdfStreaming(secret, "HmacSha256", KEY_BYTES, CipherLayout.CHUNK_BYTES, 0);
+  }
+
+  private static String prefix(ClusterKey clusterKey) {
+    return EncryptionMetadata.SSE_S3_PREFIX + HexFormat.of().toHexDigits(clusterKey.keyId()) + ".";
+  }
+
+  private static byte[] decode(CustomerKey customerKey) {
+    return Base64.getDecoder().decode(customerKey.base64());
+  }
+
+  private static byte[] wrappingContext(String bucket, String key) {
+    return ("kintsugi/key/1/" + bucket + "/" + key).getBytes(UTF_8);
+  }
+
+  private static byte[] partContext(int partNumber) {
+    return ("kintsugi/part/1/" + partNumber).getBytes(UTF_8);
+  }
+}
