@@ -131,6 +131,8 @@
     <!-- Drives the system's Chromium in the dashboard test. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
     <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-core</artifactId><version>${jmh.version}</version><scope>test</scope></dependency>
+    <!-- Coverage-guided fuzzing of the request parsers; see RequestParserFuzzIT. -->
+    <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer</artifactId><version>0.30.0</version><scope>test</scope></dependency>
   </dependencies>
 
   <build>

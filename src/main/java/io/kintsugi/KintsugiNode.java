@@ -445,6 +445,7 @@ final class KintsugiNode {
 
   private void addS3Config(JsonObject json) {
     json.put("hosts", new JsonArray(config.hosts())).put("port", config.s3Port());
+    json.put("spoolDirectory", config.dataDir().resolve("spool").toString());
     json.put("domain", config.s3Protocol().domain())
         .put("signatureV2", config.s3Protocol().signatureV2())
         .put("behindTlsProxy", config.s3Protocol().behindTlsProxy());

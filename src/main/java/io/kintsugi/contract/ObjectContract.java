@@ -30,6 +30,10 @@ public final class ObjectContract {
   public static final Topic<LoadReported> LOAD_REPORTED =
       new Topic<>("object.event.load-reported.v1", LoadReported.class);
 
+  /// Signals that a request was rejected for lack of memory, so that gateways end slow transfers.
+  public static final Topic<MemoryContended> MEMORY_CONTENDED =
+      new Topic<>("object.event.memory-contended.v1", MemoryContended.class);
+
   /// Signals that the client no longer waits for a PUT. The PUT should not commit, because it could
   /// overwrite a newer write by the same client.
   public static final Topic<PutAbandoned> PUT_ABANDONED =
@@ -132,6 +136,8 @@ public final class ObjectContract {
       this(bucket, key, sizeBytes, contentType, headers, metadata, condition, body, Map.of(), null);
     }
   }
+
+  public record MemoryContended(String node) {}
 
   /// Identifies the PUT of an object, part or tree file by its body stream.
   public record PutAbandoned(StreamOffer body) {}

@@ -2,6 +2,7 @@ package io.kintsugi.s3;
 
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// @param port the port, or 0 for any free port
 /// @param accessKey a key with all rights, or empty if only stored keys are accepted
 /// @param secretFile the file that contains the secret key, or null if `secretKey` is set
+/// @param requestMemoryBytes the memory for request heads and buffered bodies
+/// @param spoolDirectory holds the files of form uploads until they are complete
 /// @param idleMillis how long the gateway waits for an inactive client
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
 /// @param domain the base domain for virtual-hosted-style requests, or null for path style only
@@ -23,11 +26,15 @@ record S3GatewayConfig(
     @Nullable String secretFile,
     @Nullable String secretKey,
     String region,
+    int maxConnections,
+    long requestMemoryBytes,
+    Path spoolDirectory,
     long idleMillis,
     long keepAliveMillis,
     @Nullable String domain,
     boolean signatureV2,
     boolean behindTlsProxy) {
+  private static final int HEAP_DIVISOR = 8;
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
@@ -53,6 +60,9 @@ record S3GatewayConfig(
         json.getString("secretFile"),
         json.getString("secretKey"),
         json.getString("region", "us-east-1"),
+        json.getInteger("maxConnections", 10_000),
+        json.getLong("requestMemoryBytes", Runtime.getRuntime().maxMemory() / HEAP_DIVISOR),
+        Path.of(json.getString("spoolDirectory", System.getProperty("java.io.tmpdir"))),
         json.getLong("idleMillis", 60_000L),
         json.getLong("quietMillis", 10_000L),
         json.getString("domain"),

@@ -3,15 +3,19 @@ package io.kintsugi.s3;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.S3Authenticator;
 import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.s3.authorization.S3AccessControl;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.s3.bucket.BucketDocuments;
+import io.kintsugi.s3.cors.CorsFilter;
+import io.kintsugi.s3.cors.CorsHandlers;
 import io.kintsugi.s3.federation.TreeCopyHandlers;
 import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
 import io.kintsugi.s3.federation.TreeWriteHandlers;
+import io.kintsugi.s3.form.FormUploadHandler;
 import io.kintsugi.s3.handler.BucketAccessHandlers;
 import io.kintsugi.s3.handler.BucketEncryptionHandlers;
 import io.kintsugi.s3.handler.BucketHandlers;
@@ -27,8 +31,7 @@ import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.RequestEncryption;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.handler.VersioningHandlers;
-import io.kintsugi.s3.http.ChannelAccess;
-import io.kintsugi.s3.http.ConnectionIdleTracker;
+import io.kintsugi.s3.http.ConnectionLimiter;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
@@ -41,18 +44,13 @@ import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.kintsugi.web.UploadLimiter;
 import io.vertx.core.Future;
-import io.vertx.core.http.HttpConnection;
+import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Authenticates S3 requests, parses and authorizes their operation and routes them to a handler.
-/// It also closes idle connections.
-final class S3RequestDispatcher {
-  private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(1);
-
+final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final RuntimeEnvironment env;
   private final S3GatewayConfig config;
   private final S3Authenticator authenticator;
@@ -74,9 +72,14 @@ final class S3RequestDispatcher {
   private final FederatedBucketCache federatedBuckets;
   private final TreeCopyHandlers treeCopyHandlers;
   private final TreeHandlers treeHandlers;
-  private final Map<HttpConnection, ConnectionIdleTracker> connections = new HashMap<>();
+  private final CorsFilter corsFilter;
+  private final CorsHandlers corsHandlers;
+  private final FormUploadHandler formUploads;
+  private final ConnectionLimiter connections;
 
   S3RequestDispatcher(
+      Vertx vertx,
+      ConnectionLimiter connections,
       RuntimeEnvironment env,
       S3GatewayConfig config,
       S3KeyResolver keys,
@@ -116,59 +119,71 @@ final class S3RequestDispatcher {
                 putHandlers,
                 multipartHandlers,
                 keepAlive));
-    env.every(IDLE_CHECK_INTERVAL, this::checkIdleConnections);
-  }
-
-  void onConnection(HttpConnection connection) {
-    connections.put(connection, new ConnectionIdleTracker(env, connection));
-    connection.closeHandler(_ -> connections.remove(connection));
-  }
-
-  private void checkIdleConnections() {
-    long now = env.nanos();
-    long idleNanos = Duration.ofMillis(config.idleMillis()).toNanos();
-    for (var idleTracker : new ArrayList<>(connections.values())) {
-      idleTracker.checkIdle(now, idleNanos);
-    }
+    corsFilter = new CorsFilter(documents, config.usesDevelopmentSecret());
+    corsHandlers = new CorsHandlers(env, documents);
+    formUploads =
+        new FormUploadHandler(vertx, env.clock(), config.spoolDirectory(), authenticator, this);
+    this.connections = connections;
   }
 
   void onRequest(HttpServerRequest request) {
     request.pause();
-    var connection = request.connection();
-    var idleTracker =
-        connections.computeIfAbsent(connection, _ -> new ConnectionIdleTracker(env, connection));
-    idleTracker.suspend();
-    idleTracker.onIdle(() -> ChannelAccess.forceClose(connection));
+    var idleTracker = connections.onRequest(request.connection());
+    if (idleTracker == null) {
+      return;
+    }
     var exchange = new S3Exchange(env, request, idleTracker, metrics);
     try {
-      if (config.usesDevelopmentSecret()) {
-        LocalAccessPolicy.rejectCrossOriginRequests(request, config.domain());
-      }
-      var head =
-          S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
-      var hostBucket = VirtualHosts.hostBucket(head, config.domain());
-      UploadLimiter.SHARED
-          .run(
-              UploadLimiter.bufferedBytes(request),
-              () ->
-                  authenticator
-                      .authenticate(head, String.valueOf(request.path()), hostBucket)
-                      .compose(authenticated -> {
-                        var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
-                        exchange.setOperation(operation);
-                        return loadDocuments(operation)
-                            .compose(bucketDocuments -> {
-                              var context =
-                                  new S3RequestContext(exchange, authenticated, bucketDocuments);
-                              return accessControl
-                                  .authorize(context, operation)
-                                  .compose(_ -> route(context, operation));
-                            });
-                      }))
-          .onFailure(exchange::fail);
+      dispatch(exchange).onFailure(connections::onRequestFailed).onFailure(exchange::fail);
     } catch (RuntimeException e) {
       exchange.fail(e);
     }
+  }
+
+  private Future<Void> dispatch(S3Exchange exchange) {
+    var request = exchange.request();
+    if (config.usesDevelopmentSecret()) {
+      LocalAccessPolicy.rejectUntrustedHost(request, config.domain());
+    }
+    var head =
+        S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
+    var hostBucket = VirtualHosts.hostBucket(head, config.domain());
+    if (head.method().equals("OPTIONS")) {
+      return corsFilter.preflight(exchange, head, hostBucket);
+    }
+    // A form reserves its memory later, so that anonymous clients cannot hold it.
+    long bodyBytes = UploadLimiter.bufferedBytes(request);
+    long corsLookupBytes = head.header("origin") == null ? 0 : bodyBytes;
+    return UploadLimiter.SHARED
+        .run(corsLookupBytes, () -> corsFilter.apply(exchange, head, hostBucket))
+        .compose(_ ->
+            S3OperationParser.isFormUpload(head, hostBucket)
+                ? formUploads.handle(exchange, head, hostBucket)
+                : UploadLimiter.SHARED.run(
+                    bodyBytes, () -> authenticateAndRoute(exchange, head, hostBucket)));
+  }
+
+  private Future<Void> authenticateAndRoute(
+      S3Exchange exchange, S3RequestHead head, @Nullable String hostBucket) {
+    return authenticator
+        .authenticate(head, String.valueOf(exchange.request().path()), hostBucket)
+        .compose(authenticated -> {
+          var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
+          return authorize(exchange, authenticated, operation)
+              .compose(context -> route(context, operation));
+        });
+  }
+
+  @Override
+  public Future<S3RequestContext> authorize(
+      S3Exchange exchange, AuthenticatedRequest authenticated, S3Operation operation) {
+    exchange.setOperation(operation);
+    corsFilter.checkOperation(exchange, operation);
+    return loadDocuments(operation)
+        .compose(bucketDocuments -> {
+          var context = new S3RequestContext(exchange, authenticated, bucketDocuments);
+          return accessControl.authorize(context, operation).map(context);
+        });
   }
 
   private Future<BucketDocuments> loadDocuments(S3Operation operation) {
@@ -180,7 +195,8 @@ final class S3RequestDispatcher {
     return config.behindTlsProxy() || request.isSSL() || LocalAccessPolicy.isLocal(request);
   }
 
-  private Future<Void> route(S3RequestContext context, S3Operation operation) {
+  @Override
+  public Future<Void> route(S3RequestContext context, S3Operation operation) {
     RequestEncryption.validate(
         context.head(),
         operation,
@@ -192,7 +208,8 @@ final class S3RequestDispatcher {
     var bucket = operation.bucket();
     if (bucket != null
         && federatedBuckets.contains(bucket)
-        && !(operation instanceof S3Operation.BucketAccess)) {
+        && !(operation instanceof S3Operation.BucketAccess)
+        && !(operation instanceof S3Operation.BucketCors)) {
       return treeHandlers.handle(context, operation);
     }
     if (operation instanceof S3Operation.CopyObject copy
@@ -242,6 +259,7 @@ final class S3RequestDispatcher {
       case S3Operation.CreateBucket create -> bucketHandlers.create(context, create);
       case S3Operation.HeadBucket(var bucket) -> bucketHandlers.head(context, bucket);
       case S3Operation.DeleteBucket(var bucket) -> bucketHandlers.delete(context, bucket);
+      case S3Operation.BucketCors cors -> corsHandlers.handle(context, cors);
       case S3Operation.GetBucketLocation(var bucket) -> bucketHandlers.getLocation(context, bucket);
       case S3Operation.GetBucketLifecycle(var bucket) -> lifecycleHandlers.get(context, bucket);
       case S3Operation.PutBucketLifecycle(var bucket) -> lifecycleHandlers.put(context, bucket);
@@ -288,6 +306,7 @@ final class S3RequestDispatcher {
         || operation instanceof S3Operation.PutBucketVersioning
         || operation instanceof S3Operation.PutBucketEncryption
         || operation instanceof S3Operation.DeleteObjects
+        || operation instanceof S3Operation.PutBucketCors
         || operation instanceof S3Operation.CompleteUpload;
   }
 }

@@ -38,17 +38,20 @@ public final class LocalAccessPolicy {
     }
   }
 
-  /// Protects an endpoint that uses the public development credentials. Throws FORBIDDEN for a
-  /// foreign Origin, or for a local request with an untrusted Host.
-  ///
-  /// @param domain an additional trusted domain, including its subdomains; may be null
-  public static void rejectCrossOriginRequests(HttpServerRequest request, @Nullable String domain)
-      throws KintsugiException {
+  /// Returns whether a page of another origin has sent the request.
+  public static boolean isCrossOrigin(HttpServerRequest request) {
     var host = request.authority();
     var origin = request.getHeader(HttpHeaders.ORIGIN);
-    if (origin != null && (host == null || !isSameOrigin(origin, host))) {
-      throw crossOriginFailure();
-    }
+    return origin != null && (host == null || !isSameOrigin(origin, host));
+  }
+
+  /// Protects an endpoint that uses the public development credentials from DNS rebinding. Throws
+  /// FORBIDDEN for a local request with an untrusted Host.
+  ///
+  /// @param domain an additional trusted domain, including its subdomains; may be null
+  public static void rejectUntrustedHost(HttpServerRequest request, @Nullable String domain)
+      throws KintsugiException {
+    var host = request.authority();
     // DNS rebinding requires a name with a dot.
     var name = host == null ? "" : normalizeHost(host.host());
     boolean trusted =

@@ -46,6 +46,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.Bucket;
 import software.amazon.awssdk.services.s3.model.BucketAlreadyOwnedByYouException;
+import software.amazon.awssdk.services.s3.model.CORSRule;
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
@@ -443,6 +444,20 @@ class AccessControlIT {
             WRITE,
             (s3, b) -> s3.abortMultipartUpload(r -> r.bucket(b).key("k").uploadId(upload))),
         new S3Call("CreateBucket", WRITE, (s3, b) -> s3.createBucket(r -> r.bucket(b))),
+        new S3Call("GetBucketCors", READ, (s3, b) -> s3.getBucketCors(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketCors",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketCors(r ->
+                    r.bucket(b)
+                        .corsConfiguration(c ->
+                            c.corsRules(
+                                CORSRule.builder()
+                                    .allowedOrigins("*")
+                                    .allowedMethods("GET")
+                                    .build())))),
+        new S3Call("DeleteBucketCors", OWNER, (s3, b) -> s3.deleteBucketCors(r -> r.bucket(b))),
         new S3Call("DeleteBucket", OWNER, (s3, b) -> s3.deleteBucket(r -> r.bucket(b))),
         new S3Call(
             "GetBucketEncryption", READ, (s3, b) -> s3.getBucketEncryption(r -> r.bucket(b))),

@@ -10,9 +10,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CORSRule;
 
 /// The development credentials are public, so a web page in a local browser can sign requests.
 /// Tests that such requests are rejected (F6).
@@ -29,6 +31,14 @@ class S3BrowserAccessTest {
     s3 = gateway.client();
     s3.createBucket(b -> b.bucket("b-1"));
     s3.putObject(b -> b.bucket("b-1").key("kept"), RequestBody.fromString("x"));
+    s3.createBucket(b -> b.bucket("open"));
+    s3.putObject(b -> b.bucket("open").key("k"), RequestBody.fromString("x"));
+    var rule =
+        CORSRule.builder()
+            .allowedOrigins("*", "null", "https://app.example")
+            .allowedMethods("GET", "PUT")
+            .build();
+    s3.putBucketCors(b -> b.bucket("open").corsConfiguration(c -> c.corsRules(rule)));
   }
 
   @AfterAll
@@ -53,6 +63,47 @@ class S3BrowserAccessTest {
   void rejectsCrossOriginDelete(String origin) throws IOException {
     assertThat(send("POST", "/b-1?delete", Map.of("Origin", origin), DELETION)).isEqualTo(403);
     assertThat(s3.getObjectAsBytes(b -> b.bucket("b-1").key("kept")).asUtf8String()).isEqualTo("x");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "http://localhost:3000, 200",
+    "http://127.0.0.1:3000, 200",
+    "https://app.example, 200",
+    "https://evil.example, 403",
+    "http://localhost.evil.example, 403",
+    "null, 403"
+  })
+  void corsRuleAdmitsOnlyNamedAndLoopbackOrigins(String origin, int status) throws IOException {
+    assertThat(send("PUT", "/open/k", Map.of("Origin", origin), "x")).isEqualTo(status);
+    var preflight = Map.of("Origin", origin, "Access-Control-Request-Method", "PUT");
+    assertThat(send("OPTIONS", "/open/k", preflight, "")).isEqualTo(status);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "PUT, /open/copy, x-amz-copy-source, /open/k, 200",
+    "PUT, /open/copy, x-amz-copy-source, /b-1/kept, 403",
+    "PUT, /open/copy?uploadId=00000000000000000000000000000000&partNumber=1, x-amz-copy-source, /b-1/kept, 403",
+    "DELETE, /open/k, Access-Control-Request-Method, GET, 403",
+    "GET, /open, accept, */*, 200",
+    "PUT, /open?cors, accept, */*, 403",
+    "PUT, /open?versioning, accept, */*, 403",
+    "GET, /b-1/kept, accept, */*, 403",
+    "GET, /, accept, */*, 403"
+  })
+  void admittedPageReachesOnlyTheObjectsOfThatBucket(
+      String method, String target, String header, String value, int status) throws IOException {
+    assertThat(send(method, target, Map.of("Origin", "https://app.example", header, value), ""))
+        .isEqualTo(status);
+  }
+
+  @Test
+  void storedDocumentsDoNotShareTheOriginOfTheGateway() {
+    var response = s3.getObjectAsBytes(b -> b.bucket("open").key("k")).response().sdkHttpResponse();
+    assertThat(response.firstMatchingHeader("Content-Security-Policy").orElseThrow())
+        .startsWith("sandbox")
+        .doesNotContain("allow-same-origin");
   }
 
   /// After DNS rebinding, the browser treats the gateway as the page's own origin.

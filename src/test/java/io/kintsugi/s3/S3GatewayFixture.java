@@ -39,7 +39,7 @@ public final class S3GatewayFixture implements AutoCloseable {
             .put("hosts", JsonArray.of("127.0.0.1", "::1"))
             .put("port", 0)
             .put("accessKey", ACCESS_KEY)
-            .put("secretKey", SECRET_KEY)
+            .put("secretKey", overrides.getString("secretKey", SECRET_KEY))
             .put("domain", "s3.test");
     await(vertx.deployVerticle(storage));
     await(

@@ -4,6 +4,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
 import java.time.InstantSource;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Determines the caller of a request from its Signature Version 4 or 2.
@@ -41,6 +42,30 @@ public final class S3Authenticator {
         .map(credentials ->
             AuthenticatedRequest.authenticate(
                 head, signature, credentials, region, clock.instant()));
+  }
+
+  /// Verifies the signature of a form's policy. The caller must check the policy itself.
+  ///
+  /// @param fields the form's values by lower-case name
+  /// @param head the PutObject request that the form stands for
+  public Future<AuthenticatedRequest> authenticateForm(
+      Map<String, String> fields, S3RequestHead head) {
+    var signature = FormSignature.parse(fields, region);
+    if (signature == null) {
+      return Future.succeededFuture(AuthenticatedRequest.anonymous(head));
+    }
+    if (signature.date() == null) {
+      requireSignatureV2();
+    }
+    return keys.resolve(signature.accessKey())
+        .map(credentials -> {
+          signature.verify(credentials, region);
+          return new AuthenticatedRequest(
+              credentials.principalAt(clock.instant()),
+              head,
+              new PayloadSigningMode.Unsigned(),
+              null);
+        });
   }
 
   /// An incomplete signature also counts, so that it is reported instead of being ignored.

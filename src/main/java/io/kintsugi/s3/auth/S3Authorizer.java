@@ -46,6 +46,9 @@ public final class S3Authorizer {
       case S3Operation.PutObjectAcl op ->
           object(S3Action.PUT_OBJECT_ACL, op.bucket(), op.key(), op.versionId());
       case S3Operation.HeadBucket op -> bucket(S3Action.LIST_BUCKET, op.bucket());
+      case S3Operation.GetBucketCors op -> bucket(S3Action.GET_BUCKET_CORS, op.bucket());
+      case S3Operation.PutBucketCors op -> bucket(S3Action.PUT_BUCKET_CORS, op.bucket());
+      case S3Operation.DeleteBucketCors op -> bucket(S3Action.PUT_BUCKET_CORS, op.bucket());
       case S3Operation.GetBucketLocation op -> bucket(S3Action.GET_BUCKET_LOCATION, op.bucket());
       case S3Operation.GetBucketVersioning op ->
           bucket(S3Action.GET_BUCKET_VERSIONING, op.bucket());
@@ -94,8 +97,6 @@ public final class S3Authorizer {
   private static S3Action readAction(S3Operation.Setting setting, boolean ofObject) {
     return switch (setting) {
       case ACCELERATE -> S3Action.GET_ACCELERATE;
-      case CORS -> S3Action.GET_BUCKET_CORS;
-
       case LEGAL_HOLD -> S3Action.GET_OBJECT_LEGAL_HOLD;
       case LOGGING -> S3Action.GET_BUCKET_LOGGING;
       case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;

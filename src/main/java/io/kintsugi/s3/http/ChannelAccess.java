@@ -1,6 +1,7 @@
 package io.kintsugi.s3.http;
 
 import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
+import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.net.impl.ConnectionBase;
 
@@ -16,6 +17,12 @@ public final class ChannelAccess {
     } else {
       connection.close();
     }
+  }
+
+  /// Replaces the HTTP/1 decoder of a connection that has not received anything yet.
+  static void replaceRequestDecoder(HttpConnection connection, HttpRequestDecoder decoder) {
+    var pipeline = ((ConnectionBase) connection).channelHandlerContext().pipeline();
+    pipeline.replace(HttpRequestDecoder.class, "httpDecoder", decoder);
   }
 
   /// Returns the bytes not yet written to the socket. It forces a flush, because the kernel signals

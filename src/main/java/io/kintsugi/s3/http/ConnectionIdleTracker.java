@@ -1,42 +1,111 @@
 package io.kintsugi.s3.http;
 
 import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
+import java.util.function.LongConsumer;
 
-/// Enforces the idle timeout of one connection. The timer runs only while the server is waiting for
-/// the client.
+/// Tracks how long one connection has kept the server waiting, and how much memory its requests
+/// hold. The timers run only while the server is waiting for the client.
 public final class ConnectionIdleTracker {
+  /// A transfer that is slower than 16 KiB/s falls behind; see [#lagNanos].
+  private static final long NANOS_PER_EXPECTED_BYTE = 1_000_000_000 / (16 * 1024);
+
   private final RuntimeEnvironment env;
   private final HttpConnection connection;
+  private final LongConsumer onHeldBytesAdded;
+  private final MeteredRequestDecoder decoder;
   private Runnable onIdle;
   private boolean serverBusy;
+  private boolean closed;
+  private int activeRequests;
   private long lastActivityNanos;
+  private long progressNanos;
   private long pendingWriteBytes;
+  private long headBytes;
+  private long bodyBytes;
 
-  public ConnectionIdleTracker(RuntimeEnvironment env, HttpConnection connection) {
+  /// @param onHeldBytesAdded receives every change of [#heldBytes], which may be negative
+  ConnectionIdleTracker(
+      RuntimeEnvironment env,
+      HttpConnection connection,
+      Http1ServerConfig http,
+      LongConsumer onHeldBytesAdded) {
     this.env = env;
     this.connection = connection;
+    this.onHeldBytesAdded = onHeldBytesAdded;
+    decoder = new MeteredRequestDecoder(http, bytes -> setHeldBytes(bytes, bodyBytes));
+    ChannelAccess.replaceRequestDecoder(connection, decoder);
     onIdle = this::close;
-    lastActivityNanos = env.nanos();
+    restart();
   }
 
-  private void close() {
+  void close() {
+    setHeldBytes(0, 0);
+    closed = true;
     ChannelAccess.forceClose(connection);
   }
 
-  /// Suspends the timer while the server is working.
+  void onRequestStarted() {
+    activeRequests++;
+    onIdle = this::close;
+    suspend();
+  }
+
+  void onResponseEnded() {
+    activeRequests--;
+    setBufferedBodyBytes(0);
+    decoder.onResponseEnded();
+  }
+
+  /// Suspends the timers while the server is working.
   public void suspend() {
     serverBusy = true;
   }
 
-  /// Restarts the timer when the server begins to wait for the client.
-  void restart() {
+  /// Restarts the timers when the server begins to wait for the client.
+  public void restart() {
     serverBusy = false;
     lastActivityNanos = env.nanos();
+    progressNanos = lastActivityNanos;
   }
 
-  void recordActivity() {
+  public void recordProgress(long transferredBytes) {
     lastActivityNanos = env.nanos();
+    progressNanos =
+        Math.min(lastActivityNanos, progressNanos + transferredBytes * NANOS_PER_EXPECTED_BYTE);
+  }
+
+  /// Declares how much of the current request's body is held in memory.
+  public void setBufferedBodyBytes(long bytes) {
+    setHeldBytes(headBytes, bytes);
+  }
+
+  private void setHeldBytes(long newHeadBytes, long newBodyBytes) {
+    long addedBytes = newHeadBytes + newBodyBytes - heldBytes();
+    if (!closed && addedBytes != 0) {
+      headBytes = newHeadBytes;
+      bodyBytes = newBodyBytes;
+      onHeldBytesAdded.accept(addedBytes);
+    }
+  }
+
+  long heldBytes() {
+    return headBytes + bodyBytes;
+  }
+
+  boolean isWaitingForClient() {
+    return !serverBusy;
+  }
+
+  boolean hasActiveRequest() {
+    return activeRequests > 0;
+  }
+
+  /// Returns how far the client is behind the expected transfer rate. Unlike the idle time, it
+  /// keeps growing while the client sends or reads a byte now and then.
+  long lagNanos(long nowNanos) {
+    return serverBusy ? 0 : nowNanos - progressNanos;
   }
 
   /// Sets the action for the next timeout. Later timeouts close the connection.
@@ -44,18 +113,22 @@ public final class ConnectionIdleTracker {
     onIdle = task;
   }
 
-  public void checkIdle(long nowNanos, long idleNanos) {
+  void checkIdle(long nowNanos, long idleNanos) {
     long pendingBytes = ChannelAccess.pendingWriteBytes(connection);
     if (pendingBytes != pendingWriteBytes) {
       // A client that reads its response slowly is not idle.
+      recordProgress(Math.max(0, pendingWriteBytes - pendingBytes));
       pendingWriteBytes = pendingBytes;
-      lastActivityNanos = nowNanos;
     }
     if (!serverBusy && nowNanos - lastActivityNanos > idleNanos) {
-      var task = onIdle;
-      onIdle = this::close;
-      lastActivityNanos = nowNanos;
-      task.run();
+      timeOut();
     }
+  }
+
+  void timeOut() {
+    var task = onIdle;
+    onIdle = this::close;
+    restart();
+    task.run();
   }
 }

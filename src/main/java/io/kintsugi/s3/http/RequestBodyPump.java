@@ -31,6 +31,7 @@ public final class RequestBodyPump {
   private record DecodedBatch(Buffer payload, @Nullable Map<String, String> checksumHeaders) {}
 
   private static final int MIN_BATCH_BYTES = 64 * 1024;
+  private static final int MAX_BUFFERED_CHUNKS = 256;
   private static final int MAX_BUFFERED_BYTES = 512 * 1024;
 
   /// Smaller batches are hashed inline, which is cheaper than switching threads.
@@ -58,7 +59,7 @@ public final class RequestBodyPump {
   /// Completes with the verified checksum headers when the entire body is written. The caller must
   /// end the target.
   public Future<Map<String, String>> run() {
-    var request = exchange.request();
+    var request = exchange.body();
     request.handler(this::onData);
     request.endHandler(_ -> onEnd());
     exchange.idleTracker().onIdle(() -> stop(S3GatewayException.of(S3ErrorCode.REQUEST_TIMEOUT)));
@@ -92,22 +93,27 @@ public final class RequestBodyPump {
 
   private void resumeRequest() {
     exchange.idleTracker().restart();
-    exchange.request().resume();
+    exchange.body().resume();
   }
 
   private void onData(Buffer bytes) {
     if (isDone()) {
       return;
     }
-    exchange.idleTracker().recordActivity();
+    exchange.idleTracker().recordProgress(bytes.length());
     buffered.add(bytes);
     bufferedBytes += bytes.length();
-    if (bufferedBytes >= MAX_BUFFERED_BYTES && !paused) {
+    if ((bufferedBytes >= MAX_BUFFERED_BYTES || isFragmented()) && !paused) {
       paused = true;
       exchange.idleTracker().suspend();
-      exchange.request().pause();
+      exchange.body().pause();
     }
     pump();
+  }
+
+  /// Tiny chunks take far more memory than their length.
+  private boolean isFragmented() {
+    return buffered.size() >= MAX_BUFFERED_CHUNKS;
   }
 
   private void onEnd() {
@@ -117,7 +123,7 @@ public final class RequestBodyPump {
   }
 
   private void pump() {
-    if (isDone() || busy || (bufferedBytes < MIN_BATCH_BYTES && !ended)) {
+    if (isDone() || busy || (bufferedBytes < MIN_BATCH_BYTES && !isFragmented() && !ended)) {
       return;
     }
     if (target.isFull()) {

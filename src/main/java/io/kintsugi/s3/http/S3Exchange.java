@@ -17,10 +17,12 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.streams.ReadStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,6 +48,8 @@ public final class S3Exchange {
   private @Nullable S3Operation operation;
   private @Nullable RequestAccess access;
   private Runnable disconnectHandler = () -> {};
+  private ReadStream<Buffer> body;
+  private @Nullable Consumer<Map<String, String>> successInterceptor;
   private boolean continueSent;
   private boolean responseStarted;
   private boolean keepAliveStarted;
@@ -63,6 +67,7 @@ public final class S3Exchange {
     this.request = request;
     this.idleTracker = idleTracker;
     this.metrics = metrics;
+    body = request;
     id = "%016X".formatted(env.random().nextLong());
     // The request id doubles as the trace id, so it finds all log lines of the request.
     TraceContext.set(id);
@@ -74,6 +79,7 @@ public final class S3Exchange {
     request
         .response()
         .endHandler(_ -> {
+          idleTracker.onResponseEnded();
           if (!disconnected) {
             recordMetrics();
           }
@@ -88,7 +94,27 @@ public final class S3Exchange {
     return request.response();
   }
 
-  ConnectionIdleTracker idleTracker() {
+  /// Returns the body that handlers read.
+  ReadStream<Buffer> body() {
+    return body;
+  }
+
+  /// Substitutes a paused stream for the body of a request that has been read completely.
+  public void replaceBody(ReadStream<Buffer> replacement) {
+    body = replacement;
+    replacement.exceptionHandler(cause -> {
+      fail(cause);
+      disconnectHandler.run();
+    });
+  }
+
+  /// Passes the headers of a handler's empty 200 response to the interceptor, which must respond
+  /// instead.
+  public void interceptSuccess(Consumer<Map<String, String>> interceptor) {
+    successInterceptor = interceptor;
+  }
+
+  public ConnectionIdleTracker idleTracker() {
     return idleTracker;
   }
 
@@ -129,11 +155,11 @@ public final class S3Exchange {
   }
 
   /// Returns whether the client is waiting for 100 Continue.
-  boolean awaitsContinue() {
+  public boolean awaitsContinue() {
     return expectsContinue && !continueSent;
   }
 
-  void sendContinue() {
+  public void sendContinue() {
     continueSent = true;
     response().writeContinue();
   }
@@ -187,7 +213,11 @@ public final class S3Exchange {
   }
 
   public void respond(int status, Map<String, String> headers) {
-    if (tryStartResponse(status)) {
+    var interceptor = successInterceptor;
+    successInterceptor = null;
+    if (interceptor != null && status == 200) {
+      interceptor.accept(headers);
+    } else if (tryStartResponse(status)) {
       headers.forEach(this::putHeader);
       end(new byte[0]);
     }
@@ -294,12 +324,12 @@ public final class S3Exchange {
     ChannelAccess.forceClose(request.connection());
   }
 
-  private void end(byte[] body) {
+  private void end(byte[] content) {
     var response = response();
     boolean hasBody = !request.method().equals(HttpMethod.HEAD);
     int status = response.getStatusCode();
     if (status != 204 && status != 304 && hasBody) {
-      response.putHeader("Content-Length", Integer.toString(body.length));
+      response.putHeader("Content-Length", Integer.toString(content.length));
     }
     // Without 100 Continue the declared body never arrives, so the connection cannot be reused.
     boolean mustClose = awaitsContinue();
@@ -309,7 +339,8 @@ public final class S3Exchange {
       drainRequest();
     }
     idleTracker.restart();
-    var sent = hasBody && body.length > 0 ? response.end(Buffer.buffer(body)) : response.end();
+    var sent =
+        hasBody && content.length > 0 ? response.end(Buffer.buffer(content)) : response.end();
     if (mustClose) {
       sent.onComplete(_ -> request.connection().close());
     }

@@ -3,6 +3,7 @@ package io.kintsugi.s3.protocol;
 /// The S3 error codes that the gateway returns, with their HTTP status and default message.
 public enum S3ErrorCode {
   ACCESS_DENIED(403, "AccessDenied", "Access Denied."),
+  ACCESS_FORBIDDEN(403, "AccessForbidden", "CORSResponse: This CORS request is not allowed."),
   ACL_NOT_SUPPORTED(400, "AccessControlListNotSupported", "The bucket does not allow ACLs."),
   AUTHORIZATION_HEADER_MALFORMED(
       400, "AuthorizationHeaderMalformed", "The authorization header you provided is invalid."),
@@ -15,6 +16,7 @@ public enum S3ErrorCode {
       "BadDigest",
       "The Content-MD5 or checksum value that you specified did not match what the server"
           + " received."),
+  BAD_REQUEST(400, "BadRequest", "Insufficient information."),
   BUCKET_ALREADY_EXISTS(
       409, "BucketAlreadyExists", "Another user has created a bucket with this name."),
   BUCKET_ALREADY_OWNED_BY_YOU(
@@ -68,6 +70,7 @@ public enum S3ErrorCode {
       400,
       "InvalidPartOrder",
       "The list of parts was not in ascending order. Parts must be ordered by part number."),
+  INVALID_POLICY_DOCUMENT(400, "InvalidPolicyDocument", "The policy of the form is not valid."),
   INVALID_RANGE(416, "InvalidRange", "The requested range is not satisfiable."),
   INVALID_REDIRECT_LOCATION(
       400,
@@ -82,6 +85,10 @@ public enum S3ErrorCode {
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),
   MALFORMED_ACL(400, "MalformedACLError", "The ACL that you provided is not valid."),
   MALFORMED_POLICY(400, "MalformedPolicy", "The policy that you provided is not valid."),
+  MALFORMED_POST_REQUEST(
+      400,
+      "MalformedPOSTRequest",
+      "The body of your POST request is not well-formed multipart/form-data."),
   MALFORMED_TRAILER(
       400,
       "MalformedTrailerError",
@@ -92,6 +99,10 @@ public enum S3ErrorCode {
       "MalformedXML",
       "The XML that you provided was not well formed or did not validate against our published"
           + " schema."),
+  MAX_POST_PRE_DATA_LENGTH_EXCEEDED(
+      400,
+      "MaxPostPreDataLengthExceededError",
+      "Your POST request fields preceding the upload file were too large."),
   METADATA_TOO_LARGE(
       400, "MetadataTooLarge", "Your metadata headers exceed the maximum allowed metadata size."),
   METHOD_NOT_ALLOWED(

@@ -63,6 +63,15 @@ public sealed interface S3Operation {
 
   record GetBucketLocation(String bucket) implements S3Operation {}
 
+  /// An operation on the CORS rules, which regular and federated buckets store alike.
+  sealed interface BucketCors extends S3Operation {}
+
+  record GetBucketCors(String bucket) implements BucketCors {}
+
+  record PutBucketCors(String bucket) implements BucketCors {}
+
+  record DeleteBucketCors(String bucket) implements BucketCors {}
+
   /// Queries a bucket configuration that Kintsugi does not support.
   record GetBucketSetting(String bucket, Setting setting) implements S3Operation {}
 
@@ -159,8 +168,6 @@ public sealed interface S3Operation {
   /// or its "not configured" error.
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
-    CORS("cors", null, S3ErrorCode.NO_SUCH_CORS),
-
     LEGAL_HOLD("legal-hold", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
     LOGGING("logging", "BucketLoggingStatus", null),
     NOTIFICATION("notification", "NotificationConfiguration", null),

@@ -112,6 +112,14 @@ public final class S3OperationParser {
         default -> throw notImplemented(subResource);
       };
     }
+    if ("cors".equals(subResource)) {
+      return switch (head.method()) {
+        case "GET" -> new S3Operation.GetBucketCors(bucket);
+        case "PUT" -> new S3Operation.PutBucketCors(bucket);
+        case "DELETE" -> new S3Operation.DeleteBucketCors(bucket);
+        default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
+      };
+    }
     return switch (head.method()) {
       case "GET" -> parseBucketGet(head, bucket, subResource);
       case "HEAD" -> requireNoSubResource(subResource, new S3Operation.HeadBucket(bucket));
@@ -257,6 +265,13 @@ public final class S3OperationParser {
       case "tagging" -> new S3Operation.DeleteObjectTagging(bucket, key, parseVersionId(head));
       default -> throw notImplemented(subResource);
     };
+  }
+
+  /// Returns whether the request is a PostObject, whose operation follows from its body.
+  public static boolean isFormUpload(S3RequestHead head, @Nullable String hostBucket) {
+    return head.method().equals("POST")
+        && findSubResource(head) == null
+        && head.path().matches(hostBucket == null ? "/[^/]+/?" : "/");
   }
 
   /// Returns whether a query parameter selects an operation.

@@ -34,8 +34,12 @@ public final class XmlWriter {
 
   /// Starts an error document, which has no namespace.
   public static XmlWriter error() {
-    var xml = new XmlWriter();
-    return xml.open("Error");
+    return plainDocument("Error");
+  }
+
+  /// Starts a document without a namespace.
+  public static XmlWriter plainDocument(String root) {
+    return new XmlWriter().open(root);
   }
 
   public XmlWriter open(String element) {

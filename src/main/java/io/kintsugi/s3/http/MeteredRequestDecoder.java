@@ -1,0 +1,98 @@
+package io.kintsugi.s3.http;
+
+import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.DecoderResult;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.util.AsciiString;
+import io.vertx.core.http.Http1ServerConfig;
+import io.vertx.core.http.impl.http1.VertxHttpRequestDecoder;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.LongConsumer;
+
+/// An HTTP decoder that estimates the heap that incomplete and pipelined request heads occupy.
+///
+/// The size limit of a head is not enough: 32 KiB of empty headers become more than a megabyte of
+/// objects, which an anonymous client can hold on every connection by never finishing the request.
+final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
+  private static final int HEADER_OVERHEAD_BYTES = 128;
+  private static final int REQUEST_OVERHEAD_BYTES = 1024;
+
+  private final LongConsumer onHeldBytesChanged;
+  private final int maxLineBytes;
+
+  /// The sizes of the complete heads that have no response yet, oldest first.
+  private final Deque<Long> unanswered = new ArrayDeque<>(1);
+
+  private boolean rejected;
+  private long unansweredBytes;
+  private long incompleteBytes;
+  private long undecodedBytes;
+
+  /// Netty keeps a buffer of the size of the longest line for the life of the connection.
+  private long lineBufferBytes;
+
+  MeteredRequestDecoder(Http1ServerConfig config, LongConsumer onHeldBytesChanged) {
+    super(config);
+    this.onHeldBytesChanged = onHeldBytesChanged;
+    maxLineBytes = config.getMaxHeaderSize();
+  }
+
+  @Override
+  protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+    incompleteBytes += HEADER_OVERHEAD_BYTES;
+    return super.splitHeaderName(line, start, length);
+  }
+
+  @Override
+  protected void decode(ChannelHandlerContext context, ByteBuf input, List<Object> output)
+      throws Exception {
+    if (rejected) {
+      input.skipBytes(input.readableBytes());
+      return;
+    }
+    int readableBytes = input.readableBytes();
+    int firstMessage = output.size();
+    super.decode(context, input, output);
+    int consumedBytes = readableBytes - input.readableBytes();
+    boolean decoded = output.size() > firstMessage;
+    boolean decodedHead = decoded && output.get(firstMessage) instanceof HttpRequest;
+    if (!decoded || decodedHead) {
+      incompleteBytes += consumedBytes;
+      lineBufferBytes = Math.max(lineBufferBytes, Math.min(consumedBytes, maxLineBytes));
+    }
+    if (decodedHead) {
+      checkTransferEncoding((HttpRequest) output.get(firstMessage));
+      unanswered.add(incompleteBytes + REQUEST_OVERHEAD_BYTES);
+      unansweredBytes += incompleteBytes + REQUEST_OVERHEAD_BYTES;
+    }
+    incompleteBytes = decoded ? 0 : incompleteBytes;
+    undecodedBytes = decoded ? 0 : input.readableBytes();
+    report();
+  }
+
+  /// Netty ignores other codings, so it could disagree with a proxy about the end of the body.
+  private void checkTransferEncoding(HttpRequest request) {
+    var headers = request.headers();
+    if (headers.contains(TRANSFER_ENCODING)
+        && !String.join(",", headers.getAll(TRANSFER_ENCODING)).equalsIgnoreCase("chunked")) {
+      rejected = true;
+      request.setDecoderResult(
+          DecoderResult.failure(new IllegalArgumentException("Unsupported Transfer-Encoding")));
+    }
+  }
+
+  void onResponseEnded() {
+    var headBytes = unanswered.poll();
+    unansweredBytes -= headBytes == null ? 0 : headBytes;
+    report();
+  }
+
+  private void report() {
+    onHeldBytesChanged.accept(unansweredBytes + incompleteBytes + undecodedBytes + lineBufferBytes);
+  }
+}
