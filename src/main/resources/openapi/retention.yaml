@@ -159,6 +159,18 @@ components:
         remove_delete_markers:
           type: boolean
           description: Removes a delete marker once it is the only version of its key
+        expire_at:
+          type: string
+          format: date-time
+          description: The time from which objects expire at any age; replaces expire_after
+        filter:
+          type: object
+          description: Selects only the versions that meet all of these conditions
+          properties:
+            tags: {type: object, additionalProperties: {type: string}}
+            larger_than: {type: integer, minimum: 0, description: In bytes}
+            smaller_than: {type: integer, minimum: 1, description: In bytes}
+          additionalProperties: false
       required: [id, prefix]
       additionalProperties: false
 

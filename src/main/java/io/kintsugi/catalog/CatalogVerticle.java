@@ -437,7 +437,7 @@ public final class CatalogVerticle extends VerticleBase {
         request -> invalidateDocuments(dispatcher, request.bucket(), documents.set(request)));
     journalSync.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
-        new VersionAttributeUpdater(db)::update);
+        new VersionAttributeUpdater(db, dispatcher.env())::update);
   }
 
   /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.
@@ -481,8 +481,7 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogContract.HEAD_OBJECT, objects::head);
   }
 
-  private static void registerRetention(
-      CatalogDispatcher dispatcher, Database db, Database countDb) {
+  private void registerRetention(CatalogDispatcher dispatcher, Database db, Database countDb) {
     var policies = new RetentionPolicyRepository(db);
     var expirer = new ObjectExpirer(db, dispatcher.env());
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
@@ -503,7 +502,12 @@ public final class CatalogVerticle extends VerticleBase {
                         : dispatcher.changeLog().awaitJournal(page)));
     dispatcher
         .withMode(Mode.JOURNAL_SYNC)
-        .handle(RetentionContract.CHANGE_RETENTION_POLICY, policies::change);
+        .handle(
+            RetentionContract.CHANGE_RETENTION_POLICY,
+            request ->
+                request.bucket() == null
+                    ? policies.change(request)
+                    : invalidateDocuments(dispatcher, request.bucket(), policies.change(request)));
   }
 
   private static void registerUploads(CatalogDispatcher dispatcher, Database db) {

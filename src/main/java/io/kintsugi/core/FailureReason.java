@@ -45,6 +45,7 @@ public enum FailureReason {
 
   // Objects and multipart uploads.
   BUCKET_NOT_EMPTY("bucket-not-empty"),
+  BUCKET_STATE("bucket-state"),
   CHECKSUM_MISMATCH("checksum-mismatch"),
   DELETE_MARKER("delete-marker"),
   ENTITY_TOO_SMALL("entity-too-small"),

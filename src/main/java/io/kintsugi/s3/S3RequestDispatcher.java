@@ -27,9 +27,11 @@ import io.kintsugi.s3.handler.LifecycleHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.MultipartHandlers;
 import io.kintsugi.s3.handler.ObjectAclHandlers;
+import io.kintsugi.s3.handler.ObjectLockHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.RequestEncryption;
 import io.kintsugi.s3.handler.ShardedObjectSource;
+import io.kintsugi.s3.handler.TaggingHandlers;
 import io.kintsugi.s3.handler.VersioningHandlers;
 import io.kintsugi.s3.http.ConnectionLimiter;
 import io.kintsugi.s3.http.KeepAliveResponse;
@@ -63,6 +65,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final VersioningHandlers versioningHandlers;
   private final BucketEncryptionHandlers encryptionHandlers;
   private final LifecycleHandlers lifecycleHandlers;
+  private final TaggingHandlers taggingHandlers;
+  private final ObjectLockHandlers lockHandlers;
   private final ListHandlers listHandlers;
   private final GetHandlers getHandlers;
   private final PutHandlers putHandlers;
@@ -97,6 +101,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
     encryptionHandlers = new BucketEncryptionHandlers(env, documents);
+    taggingHandlers = new TaggingHandlers(env, documents);
+    lockHandlers = new ObjectLockHandlers(env, documents);
     listHandlers = new ListHandlers(env, new ShardedObjectSource(env));
     getHandlers = new GetHandlers(env, new ShardedObjectSource(env));
     putHandlers = new PutHandlers(env);
@@ -206,10 +212,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       context.exchange().request().resume();
     }
     var bucket = operation.bucket();
-    if (bucket != null
-        && federatedBuckets.contains(bucket)
-        && !(operation instanceof S3Operation.BucketAccess)
-        && !(operation instanceof S3Operation.BucketCors)) {
+    if (bucket != null && federatedBuckets.contains(bucket) && !isSameForTrees(operation)) {
       return treeHandlers.handle(context, operation);
     }
     if (operation instanceof S3Operation.CopyObject copy
@@ -224,6 +227,21 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     return isRead(operation)
         ? handled.recover(cause -> retryAsFederated(context, operation, cause))
         : handled;
+  }
+
+  /// Returns whether the operation is answered from the documents, which trees have as well.
+  private static boolean isSameForTrees(S3Operation operation) {
+    return operation instanceof S3Operation.BucketAccess
+        || operation instanceof S3Operation.BucketCors
+        || operation instanceof S3Operation.GetBucketTagging
+        || operation instanceof S3Operation.PutBucketTagging
+        || operation instanceof S3Operation.DeleteBucketTagging
+        || operation instanceof S3Operation.GetObjectLockConfiguration
+        || operation instanceof S3Operation.PutObjectLockConfiguration
+        || operation instanceof S3Operation.GetObjectRetention
+        || operation instanceof S3Operation.PutObjectRetention
+        || operation instanceof S3Operation.GetObjectLegalHold
+        || operation instanceof S3Operation.PutObjectLegalHold;
   }
 
   private static boolean isRead(S3Operation operation) {
@@ -268,12 +286,26 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       case S3Operation.GetBucketVersioning(var bucket) -> versioningHandlers.get(context, bucket);
       case S3Operation.PutBucketVersioning(var bucket) -> versioningHandlers.put(context, bucket);
       case S3Operation.GetBucketSetting get -> bucketHandlers.getSetting(context, get);
-      case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
-      case S3Operation.DeleteObjectTagging delete -> bucketHandlers.deleteTagging(context, delete);
       case S3Operation.GetBucketEncryption _ -> encryptionHandlers.get(context);
       case S3Operation.PutBucketEncryption(var bucket) -> encryptionHandlers.put(context, bucket);
       case S3Operation.DeleteBucketEncryption(var bucket) ->
           encryptionHandlers.delete(context, bucket);
+      case S3Operation.GetBucketTagging _ -> taggingHandlers.getBucketTags(context);
+      case S3Operation.PutBucketTagging(var bucket) ->
+          taggingHandlers.putBucketTags(context, bucket);
+      case S3Operation.DeleteBucketTagging(var bucket) ->
+          taggingHandlers.deleteBucketTags(context, bucket);
+      case S3Operation.GetObjectTagging get -> getHandlers.getTags(context, get);
+      case S3Operation.PutObjectTagging put -> taggingHandlers.putObjectTags(context, put);
+      case S3Operation.DeleteObjectTagging delete ->
+          taggingHandlers.deleteObjectTags(context, delete);
+      case S3Operation.GetObjectLockConfiguration _ -> lockHandlers.getConfiguration(context);
+      case S3Operation.PutObjectLockConfiguration(var bucket) ->
+          lockHandlers.putConfiguration(context, bucket);
+      case S3Operation.GetObjectRetention get -> lockHandlers.getRetention(context, get);
+      case S3Operation.PutObjectRetention put -> lockHandlers.putRetention(context, put);
+      case S3Operation.GetObjectLegalHold get -> lockHandlers.getLegalHold(context, get);
+      case S3Operation.PutObjectLegalHold put -> lockHandlers.putLegalHold(context, put);
       case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
       case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.ListObjectVersions list -> listHandlers.listVersions(context, list);
@@ -302,6 +334,11 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         || operation instanceof S3Operation.PutPublicAccessBlock
         || operation instanceof S3Operation.PutOwnershipControls
         || operation instanceof S3Operation.PutBucketLifecycle
+        || operation instanceof S3Operation.PutBucketTagging
+        || operation instanceof S3Operation.PutObjectLockConfiguration
+        || operation instanceof S3Operation.PutObjectTagging
+        || operation instanceof S3Operation.PutObjectRetention
+        || operation instanceof S3Operation.PutObjectLegalHold
         || operation instanceof S3Operation.CreateBucket
         || operation instanceof S3Operation.PutBucketVersioning
         || operation instanceof S3Operation.PutBucketEncryption

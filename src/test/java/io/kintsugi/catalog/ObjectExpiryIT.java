@@ -1,9 +1,17 @@
 package io.kintsugi.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.model.ObjectLockConfiguration;
+import io.kintsugi.contract.model.ObjectRetention;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionContract;
@@ -12,12 +20,17 @@ import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
 import io.kintsugi.contract.retention.RetentionContract.SweepCursor;
 import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -108,6 +121,175 @@ class ObjectExpiryIT {
 
     assertThat(sweep("prefixes")).extracting(ExpiredItem::key).containsExactly("a/1", "e/1");
     assertThat(liveVersions("prefixes")).isEqualTo(3);
+  }
+
+  private static UpdateVersionAttributes replacing(
+      String bucket, String key, @Nullable String versionId, Map<String, String> values) {
+    return new UpdateVersionAttributes(
+        bucket, key, versionId, List.of(VersionAttributes.TAG_PREFIX), values);
+  }
+
+  private static RetentionRule filtered(RetentionFilter filter) {
+    return new RetentionRule(
+        "filtered", true, "", SECOND, null, 0, false, null, filter, null, false);
+  }
+
+  private static void createLocked(String bucket) {
+    catalog.call(
+        CatalogContract.CREATE_BUCKET,
+        new CatalogContract.CreateBucket(
+            bucket,
+            null,
+            null,
+            null,
+            Map.of(
+                BucketDocumentKind.OBJECT_LOCK, new ObjectLockConfiguration(null).toDocument())));
+  }
+
+  @Test
+  void filterNeedsEveryTagAndAnExclusiveSizeRange() {
+    catalog.createBucket("filters");
+    long size = catalog.put(session, "filters", "untagged").info().sizeBytes();
+    var tags = Map.of("a", "1", "b", "2");
+    Map.of(
+            "all",
+            Map.of("a", "1", "b", "2", "c", "3"),
+            "one",
+            Map.of("a", "1"),
+            "other",
+            Map.of("a", "1", "b", "x"))
+        .forEach((key, own) -> {
+          catalog.put(session, "filters", key);
+          catalog.call(
+              UPDATE_VERSION_ATTRIBUTES,
+              replacing("filters", key, null, VersionAttributes.ofTags(own)));
+        });
+    setRules("filters", filtered(new RetentionFilter(tags, size, null)));
+    assertThat(sweep("filters")).isEmpty();
+    setRules("filters", filtered(new RetentionFilter(tags, null, size)));
+    assertThat(sweep("filters")).isEmpty();
+    setRules("filters", filtered(new RetentionFilter(tags, size - 1, size + 1)));
+    assertThat(sweep("filters")).extracting(ExpiredItem::key).containsExactly("all");
+  }
+
+  @Test
+  void dateExpiresObjectsOnlyOnceItHasPassed() {
+    catalog.createBucket("dates");
+    catalog.put(session, "dates", "past");
+    catalog.put(session, "dates", "future");
+    setRules(
+        "dates",
+        new RetentionRule(
+            "p", true, "past", null, null, 0, false, null, null, Instant.EPOCH, false),
+        new RetentionRule(
+            "f",
+            true,
+            "future",
+            null,
+            null,
+            0,
+            false,
+            null,
+            null,
+            Instant.parse("9000-01-01T00:00:00Z"),
+            false));
+    assertThat(sweep("dates")).extracting(ExpiredItem::key).containsExactly("past");
+  }
+
+  @Test
+  void objectUntaggedDuringSweepSurvives() throws Exception {
+    catalog.createBucket("retag");
+    catalog.put(session, "retag", "retagged");
+    var tags = Map.of("expire", "yes");
+    catalog.call(
+        UPDATE_VERSION_ATTRIBUTES,
+        replacing("retag", "retagged", null, VersionAttributes.ofTags(tags)));
+    setRules("retag", filtered(new RetentionFilter(tags, null, null)));
+    var page =
+        runAfterUpdate(
+            replacing("retag", "retagged", null, Map.of()),
+            RetentionContract.EXPIRE_PAGE,
+            new ExpirePage("retag", SweepPhase.CURRENT, null, epoch, null));
+    assertThat(page.items()).isEmpty();
+    assertThat(liveVersions("retag")).isEqualTo(1);
+  }
+
+  @Test
+  void legalHoldSetDuringDeleteProtectsTheVersion() throws Exception {
+    createLocked("hold-race");
+    var id = catalog.put(session, "hold-race", "held").versionId();
+    var result =
+        runAfterUpdate(
+            replacing("hold-race", "held", id, Map.of(VersionAttributes.LEGAL_HOLD, "ON")),
+            CatalogContract.DELETE_OBJECTS,
+            new DeleteObjects(
+                "hold-race", List.of(new DeleteKey("held", id, WritePrecondition.NONE, true))));
+    assertThat(result.keys().getFirst().failedCode()).isEqualTo("FORBIDDEN");
+    assertThat(liveVersions("hold-race")).isEqualTo(1);
+  }
+
+  /// Starts a request while the update holds the lock of its key but has not committed.
+  private static <Q extends Record, A extends Record> A runAfterUpdate(
+      UpdateVersionAttributes update, RpcMethod<Q, A> method, Q request) throws Exception {
+    try (var blocker = catalog.connect();
+        var statement = blocker.createStatement()) {
+      blocker.setAutoCommit(false);
+      statement.execute("SELECT FROM change_sequence FOR UPDATE");
+      var updated = catalog.bus.request(UPDATE_VERSION_ATTRIBUTES, update);
+      catalog.awaitLockWaiters(1);
+      var response = catalog.bus.request(method, request);
+      catalog.awaitLockWaiters(2);
+      blocker.commit();
+      CatalogFixture.await(updated);
+      return CatalogFixture.await(response);
+    }
+  }
+
+  @Test
+  void sweepKeepsLockedVersionsUntilTheirRetentionEnds() {
+    createLocked("locked");
+    var future =
+        new ObjectRetention(ObjectRetention.Mode.GOVERNANCE, Instant.parse("9000-01-01T00:00:00Z"));
+    var ended = new ObjectRetention(ObjectRetention.Mode.COMPLIANCE, Instant.EPOCH);
+    Map.of(
+            "retained",
+            future.toAttributes(),
+            "ended",
+            ended.toAttributes(),
+            "held",
+            Map.of(VersionAttributes.LEGAL_HOLD, "ON"))
+        .forEach((key, lock) -> {
+          catalog.put(session, "locked", key);
+          catalog.call(UPDATE_VERSION_ATTRIBUTES, replacing("locked", key, null, lock));
+          catalog.put(session, "locked", key);
+        });
+    setRules("locked", new RetentionRule("old", true, "", null, SECOND, 0, false, null));
+    assertThat(sweep("locked")).extracting(ExpiredItem::key).containsExactly("ended");
+    assertThat(liveVersions("locked")).isEqualTo(5);
+  }
+
+  @Test
+  void bucketWithoutObjectLockRefusesLockedVersions() {
+    catalog.createBucket("unlocked");
+    var hold = Map.of(VersionAttributes.LEGAL_HOLD, "ON");
+    var plain = catalog.commitRequest(session, "unlocked", "k", WritePrecondition.NONE);
+    var held =
+        new CatalogContract.CommitObject(
+            session,
+            "unlocked",
+            "k",
+            plain.versionId(),
+            plain.info().withAttributes(hold),
+            plain.segments(),
+            plain.condition());
+    assertThat(catalog.expectFailure(CatalogContract.COMMIT_OBJECT, held).text())
+        .contains("no Object Lock");
+    catalog.put(session, "unlocked", "k");
+    assertThat(
+            catalog
+                .expectFailure(UPDATE_VERSION_ATTRIBUTES, replacing("unlocked", "k", null, hold))
+                .text())
+        .contains("no Object Lock");
   }
 
   @Test

@@ -412,10 +412,6 @@ class AccessControlIT {
             (s3, b) ->
                 s3.getObjectAttributes(
                     r -> r.bucket(b).key("file").objectAttributes(ObjectAttributes.E_TAG))),
-        new S3Call(
-            "GetObjectSetting",
-            READ,
-            (s3, b) -> s3.getObjectLegalHold(r -> r.bucket(b).key("file"))),
         new S3Call("PutObject", WRITE, (s3, b) -> s3.putObject(r -> r.bucket(b).key("new"), body)),
         new S3Call("CopyObject", WRITE, (s3, b) -> copy(s3, "mine", b)),
         new S3Call("DeleteObject", WRITE, (s3, b) -> s3.deleteObject(r -> r.bucket(b).key("new"))),
@@ -423,6 +419,51 @@ class AccessControlIT {
             "DeleteObjects",
             WRITE,
             (s3, b) -> s3.deleteObjects(r -> r.bucket(b).delete(d -> d.objects(object)))),
+        new S3Call("GetBucketTagging", READ, (s3, b) -> s3.getBucketTagging(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketTagging",
+            OWNER,
+            (s3, b) -> s3.putBucketTagging(r -> r.bucket(b).tagging(t -> t.tagSet(List.of())))),
+        new S3Call(
+            "DeleteBucketTagging", OWNER, (s3, b) -> s3.deleteBucketTagging(r -> r.bucket(b))),
+        new S3Call(
+            "GetObjectTagging", READ, (s3, b) -> s3.getObjectTagging(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "PutObjectTagging",
+            WRITE,
+            (s3, b) ->
+                s3.putObjectTagging(
+                    r -> r.bucket(b).key("file").tagging(t -> t.tagSet(List.of())))),
+        new S3Call(
+            "GetObjectLockConfiguration",
+            READ,
+            (s3, b) -> s3.getObjectLockConfiguration(r -> r.bucket(b))),
+        new S3Call(
+            "PutObjectLockConfiguration",
+            OWNER,
+            (s3, b) ->
+                s3.putObjectLockConfiguration(
+                    r -> r.bucket(b).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")))),
+        new S3Call(
+            "GetObjectRetention",
+            READ,
+            (s3, b) -> s3.getObjectRetention(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "PutObjectRetention",
+            WRITE,
+            (s3, b) ->
+                s3.putObjectRetention(
+                    r -> r.bucket(b).key("file").retention(t -> t.mode("GOVERNANCE")))),
+        new S3Call(
+            "GetObjectLegalHold",
+            READ,
+            (s3, b) -> s3.getObjectLegalHold(r -> r.bucket(b).key("file"))),
+        new S3Call(
+            "PutObjectLegalHold",
+            WRITE,
+            (s3, b) ->
+                s3.putObjectLegalHold(
+                    r -> r.bucket(b).key("file").legalHold(h -> h.status("OFF")))),
         new S3Call(
             "DeleteObjectTagging",
             WRITE,

@@ -12,6 +12,8 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectLockConfiguration;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -29,10 +31,20 @@ public final class BucketDocumentRepository {
   private static final double NAME_HOLD_SECONDS =
       CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
 
+  /// Returns no row for an unknown name. A bucket's retention policy sorts after the global one.
   private static final String FIND =
-      "SELECT d.kind, d.content FROM (SELECT FROM bucket WHERE name = $1"
-          + " UNION ALL SELECT FROM tree WHERE name = $1) b"
-          + " LEFT JOIN bucket_document d ON d.bucket = $1";
+      """
+      WITH owner AS (
+        SELECT true AS regular FROM bucket WHERE name = $1
+        UNION ALL SELECT false FROM tree WHERE name = $1)
+      SELECT d.kind, d.content FROM owner LEFT JOIN bucket_document d ON d.bucket = $1
+      UNION ALL (
+        SELECT 'lifecycle', p.json FROM owner, policy p
+         WHERE owner.regular AND CASE WHEN p.name IN ('retention', 'retention/' || $1)
+               THEN jsonb_array_length(p.json::jsonb -> 'rules') > 0 END
+           AND p.name IN ('retention', 'retention/' || $1)
+         ORDER BY p.name DESC LIMIT 1)
+      """;
 
   private static final String UPSERT =
       "INSERT INTO bucket_document (bucket, kind, content) VALUES ($1, $2, $3)"
@@ -76,9 +88,9 @@ public final class BucketDocumentRepository {
 
   public Future<EmptyResponse> set(SetBucketDocument request) {
     var name = BucketRepository.requireStorableName(request.bucket());
-    requireContent(request.content());
+    requireValid(request.kind(), request.content());
     return db.inTransaction(tx ->
-            lockOwner(tx, name)
+            lockOwner(tx, name, request.kind())
                 .compose(_ -> apply(tx, request))
                 .compose(rows ->
                     rows.rowCount() == 0
@@ -87,15 +99,42 @@ public final class BucketDocumentRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// Keeps the bucket or tree from being deleted, so that no document outlives it.
-  private static Future<?> lockOwner(SqlConnection tx, String name) {
+  /// Keeps the bucket or tree from being deleted, so that no document outlives it, and from
+  /// changing its versioning mode.
+  private static Future<?> lockOwner(SqlConnection tx, String name, BucketDocumentKind kind) {
     var buckets = ObjectRowMapper.lockBucket(tx, name);
     var trees = Database.run(tx, "SELECT FROM tree WHERE name = $1 FOR KEY SHARE", name);
     return Future.all(buckets, trees)
-        .compose(_ ->
-            buckets.result().isEmpty() && trees.result().size() == 0
-                ? Future.failedFuture(CatalogErrors.bucketNotFound(name))
-                : Future.succeededFuture());
+        .compose(_ -> {
+          var bucket = buckets.result().get(name);
+          if (bucket == null && trees.result().size() == 0) {
+            throw CatalogErrors.bucketNotFound(name);
+          }
+          if (kind == BucketDocumentKind.OBJECT_LOCK
+              && (bucket == null || bucket.versioning() != VersioningMode.ENABLED)) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET_STATE,
+                "Cannot enable Object Lock on bucket " + name + ": enable versioning first");
+          }
+          return Future.succeededFuture();
+        });
+  }
+
+  /// Fails if the bucket has Object Lock. The caller holds the bucket's exclusive lock.
+  static Future<?> requireSuspendable(SqlConnection tx, String bucket) {
+    return Database.run(
+            tx,
+            "SELECT FROM bucket_document WHERE bucket = $1 AND kind = $2",
+            bucket,
+            BucketDocumentKind.OBJECT_LOCK.storedName())
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET_STATE,
+                "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock");
+          }
+          return rows;
+        });
   }
 
   public static Future<RowSet<Row>> apply(SqlConnection tx, SetBucketDocument change) {
@@ -129,7 +168,17 @@ public final class BucketDocumentRepository {
     return Database.run(tx, AWAIT_NAME, bucket, NAME_HOLD_SECONDS);
   }
 
-  static void requireContent(@Nullable String content) {
+  static void requireValid(BucketDocumentKind kind, @Nullable String content) {
+    if (kind == BucketDocumentKind.LIFECYCLE) {
+      throw CatalogErrors.invalid("Lifecycle rules are changed through the retention policy");
+    }
+    if (kind == BucketDocumentKind.OBJECT_LOCK) {
+      if (content == null) {
+        throw CatalogErrors.invalid("Object Lock cannot be disabled");
+      }
+      // Every commit parses this document, so a malformed one would fail entire batches.
+      ObjectLockConfiguration.parse(content);
+    }
     SqlIds.requireText("document", content);
     if (content != null && content.getBytes(StandardCharsets.UTF_8).length > MAX_CONTENT_BYTES) {
       throw CatalogErrors.invalid(

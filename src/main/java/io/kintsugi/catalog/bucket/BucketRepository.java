@@ -81,7 +81,7 @@ public final class BucketRepository {
     SqlIds.requireText("region", request.region());
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
-    request.documents().values().forEach(BucketDocumentRepository::requireContent);
+    request.documents().forEach(BucketDocumentRepository::requireValid);
     return requestedOrClusterLayout(request)
         .compose(given -> create(request, given.orElse(null), bucketClass));
   }
@@ -134,9 +134,9 @@ public final class BucketRepository {
       SqlConnection tx, CreateBucket request, ErasureLayout layout, String bucketClass) {
     return Database.run(
         tx,
-        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region)"
+        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, versioning)"
             + " VALUES ($1, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
-            + " FROM policy WHERE name = 'pool'), $6), 'degrade', $5)"
+            + " FROM policy WHERE name = 'pool'), $6), 'degrade', $5, $7)"
             + " ON CONFLICT (name) DO NOTHING RETURNING "
             + COLUMNS,
         request.name(),
@@ -144,7 +144,8 @@ public final class BucketRepository {
         layout.m(),
         bucketClass,
         request.region(),
-        poolStrategy);
+        poolStrategy,
+        request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null);
   }
 
   public Future<Bucket> get(GetBucket request) {
@@ -168,6 +169,10 @@ public final class BucketRepository {
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(tx, "SELECT version FROM bucket WHERE name = $1 " + lock, request.name())
+          .compose(rows ->
+              VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
+                  ? BucketDocumentRepository.requireSuspendable(tx, request.name()).map(rows)
+                  : Future.succeededFuture(rows))
           .compose(rows -> {
             requireVersion(rows, request);
             return Database.run(

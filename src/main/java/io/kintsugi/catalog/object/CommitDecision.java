@@ -83,6 +83,10 @@ public sealed interface CommitDecision {
     if (bucket == null) {
       return new Rejected(CatalogErrors.bucketNotFound(request.bucket()));
     }
+    var lockFailure = ObjectLockDecision.checkSupported(bucket, request.info().attributes());
+    if (lockFailure != null) {
+      return new Rejected(lockFailure);
+    }
     var head = state.head();
     if (!isSatisfied(request.condition(), head == null ? null : head.etag())) {
       return new Rejected(

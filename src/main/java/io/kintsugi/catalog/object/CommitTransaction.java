@@ -34,6 +34,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -197,13 +198,20 @@ public final class CommitTransaction {
         });
   }
 
-  private static ChangeSequencer.NewVersion toNewVersion(
+  /// Returns the metadata as it is stored. The bucket must exist.
+  private ObjectInfo storedInfo(CommitObject request) {
+    return ObjectLockDecision.withDefaultRetention(
+        Objects.requireNonNull(buckets.get(request.bucket())),
+        ObjectRowMapper.truncateToMicros(request.info()));
+  }
+
+  private ChangeSequencer.NewVersion toNewVersion(
       CommitObject request, int bucketId, boolean nullVersion) {
     return new ChangeSequencer.NewVersion(
         SqlIds.uuid(request.versionId()),
         bucketId,
         request.key(),
-        ObjectRowMapper.truncateToMicros(request.info()),
+        storedInfo(request),
         request.segments().size(),
         List.of(),
         false,
@@ -330,7 +338,7 @@ public final class CommitTransaction {
         new CommitResult(
             request.versionId(),
             seq,
-            ObjectRowMapper.truncateToMicros(request.info()),
+            storedInfo(request),
             versioning.publicId(SqlIds.uuid(request.versionId()), nullVersion)));
   }
 }

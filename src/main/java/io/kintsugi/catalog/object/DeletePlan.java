@@ -20,13 +20,16 @@ import io.kintsugi.core.FailureCode;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the effects of a multi-key delete in memory: the versions to delete, the delete markers
@@ -58,6 +61,8 @@ public final class DeletePlan {
   private final Supplier<UUID> idGenerator;
   private final Map<String, KeyState> keys = new LinkedHashMap<>();
   private final Set<UUID> deleted = new LinkedHashSet<>();
+  private final Set<UUID> locked = new HashSet<>();
+  private final Set<UUID> lockedDespiteBypass = new HashSet<>();
   private final List<DeletedKey> results = new ArrayList<>();
   private final ChangeSequencer sequencer = new ChangeSequencer();
 
@@ -82,6 +87,27 @@ public final class DeletePlan {
 
   void addNoncurrent(String key, VersionRef version) {
     stateOf(key).noncurrent.put(version.versionId(), version);
+  }
+
+  /// Records whether Object Lock protects a version at the given time.
+  void setAttributes(UUID versionId, Map<String, String> attributes, Instant lockTime) {
+    if (ObjectLockDecision.preventsDeletion(attributes, lockTime, false)) {
+      locked.add(versionId);
+    }
+    if (ObjectLockDecision.preventsDeletion(attributes, lockTime, true)) {
+      lockedDespiteBypass.add(versionId);
+    }
+  }
+
+  /// Returns the versions that a deletion by id can select.
+  UUID[] knownVersions() {
+    return keys.values().stream()
+        .flatMap(state ->
+            Stream.concat(
+                Stream.of(state.head, state.noncurrentNull), state.noncurrent.values().stream()))
+        .filter(Objects::nonNull)
+        .map(VersionRef::versionId)
+        .toArray(UUID[]::new);
   }
 
   /// Plans one deletion. A missing target is not an error, but the precondition is still evaluated.
@@ -133,6 +159,13 @@ public final class DeletePlan {
   }
 
   private void deleteVersion(DeleteKey request, @Nullable VersionRef target) {
+    var protectedIds = request.bypassGovernance() ? lockedDespiteBypass : locked;
+    if (target != null && protectedIds.contains(target.versionId())) {
+      results.add(
+          new DeletedKey(
+              request.key(), true, FailureCode.FORBIDDEN.name(), request.versionId(), null));
+      return;
+    }
     String markerId = null;
     if (target != null) {
       var id = target.versionId();

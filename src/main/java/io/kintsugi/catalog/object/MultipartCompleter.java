@@ -266,7 +266,7 @@ public final class MultipartCompleter {
         parts.getFirst().partId(),
         locked.bucket().id(),
         locked.request().key(),
-        toObjectInfo(locked, etag),
+        ObjectLockDecision.withDefaultRetention(locked.bucket(), toObjectInfo(locked, etag)),
         parts.stream().mapToInt(StoredPart::segments).sum(),
         parts.stream().map(StoredPart::sizeBytes).toList(),
         false,

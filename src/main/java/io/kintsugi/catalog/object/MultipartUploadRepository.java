@@ -101,6 +101,7 @@ public final class MultipartUploadRepository {
               if (bucket == null) {
                 throw CatalogErrors.bucketNotFound(request.bucket());
               }
+              ObjectLockDecision.requireSupported(bucket, info.attributes());
               return Database.run(
                   tx,
                   "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"

@@ -26,6 +26,10 @@ public final class ObjectDeleter {
       "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
           + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
 
+  private static final String FIND_ATTRIBUTES =
+      "SELECT version_id, attributes FROM version WHERE version_id = ANY($1::uuid[])"
+          + " AND attributes <> '{}'";
+
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.
   public static final String PROMOTE =
       """
@@ -52,10 +56,12 @@ public final class ObjectDeleter {
 
   private final Database db;
   private final RuntimeEnvironment env;
+  private final ObjectLockClock lockClock;
 
   public ObjectDeleter(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
   public Future<DeleteResult> delete(DeleteObjects request) {
@@ -98,8 +104,27 @@ public final class ObjectDeleter {
               .result()
               .forEach(row ->
                   plan.addNoncurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
-          request.keys().forEach(plan::delete);
-          return execute(tx, bucket, plan);
+          return loadLocks(tx, bucket, request, plan)
+              .compose(_ -> {
+                request.keys().forEach(plan::delete);
+                return execute(tx, bucket, plan);
+              });
+        });
+  }
+
+  /// Does not rely on the bucket's Object Lock setting, which was read before the keys were locked.
+  private Future<?> loadLocks(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request, DeletePlan plan) {
+    if (request.keys().stream().allMatch(key -> key.versionId() == null)) {
+      return Future.succeededFuture();
+    }
+    var lockTime = lockClock.now(bucket.databaseTime());
+    return Database.run(tx, FIND_ATTRIBUTES, (Object) plan.knownVersions())
+        .map(rows -> {
+          rows.forEach(row ->
+              plan.setAttributes(
+                  row.getUUID(0), ObjectRowMapper.toStringMap(row.getJsonObject(1)), lockTime));
+          return rows;
         });
   }
 

@@ -15,6 +15,7 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
@@ -76,6 +77,11 @@ public final class ObjectRowMapper {
           + " WHERE o.bucket_id = ANY($1::int[]) AND o.key = ANY($2::text[])"
           + " AND o.bucket_id = u.b AND o.key = u.k";
 
+  private static final String LOCK_BUCKETS =
+      "SELECT name, bucket_id, versioning, (SELECT content FROM bucket_document d"
+          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now() FROM bucket b"
+          + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
+
   /// Marks versions as noncurrent.
   private static final String SUPERSEDE =
       "UPDATE version SET noncurrent = true WHERE version_id = ANY($1::uuid[])";
@@ -83,22 +89,30 @@ public final class ObjectRowMapper {
   private ObjectRowMapper() {}
 
   /// A bucket that cannot be deleted or change its versioning mode until the transaction ends.
-  public record LockedBucket(int id, VersioningMode versioning) {}
+  ///
+  /// @param objectLock null unless Object Lock is enabled
+  /// @param databaseTime when the transaction began
+  public record LockedBucket(
+      int id,
+      VersioningMode versioning,
+      @Nullable ObjectLockConfiguration objectLock,
+      Instant databaseTime) {}
 
   /// Takes shared locks on the buckets and returns those that exist.
   public static Future<Map<String, LockedBucket>> lockBuckets(SqlClient tx, Stream<String> names) {
-    return Database.run(
-            tx,
-            "SELECT name, bucket_id, versioning FROM bucket WHERE name = ANY($1::text[])"
-                + " ORDER BY name FOR KEY SHARE",
-            (Object) names.distinct().toArray(String[]::new))
+    return Database.run(tx, LOCK_BUCKETS, (Object) names.distinct().toArray(String[]::new))
         .map(rows -> {
           var buckets = new HashMap<String, LockedBucket>();
           rows.forEach(row ->
               buckets.put(
                   row.getString(0),
                   new LockedBucket(
-                      row.getInteger(1), VersioningMode.fromStatus(row.getString(2)))));
+                      row.getInteger(1),
+                      VersioningMode.fromStatus(row.getString(2)),
+                      row.getString(3) == null
+                          ? null
+                          : ObjectLockConfiguration.parse(row.getString(3)),
+                      row.getOffsetDateTime(4).toInstant())));
           return buckets;
         });
   }
@@ -202,7 +216,7 @@ public final class ObjectRowMapper {
         toStringMap(row.getJsonObject("attributes")));
   }
 
-  static Map<String, String> toStringMap(JsonObject json) {
+  public static Map<String, String> toStringMap(JsonObject json) {
     var map = new HashMap<String, String>();
     json.forEach(entry -> map.put(entry.getKey(), String.valueOf(entry.getValue())));
     return map;

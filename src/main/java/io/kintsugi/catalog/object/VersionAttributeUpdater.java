@@ -1,13 +1,16 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
@@ -21,39 +24,57 @@ public final class VersionAttributeUpdater {
       String bucket, String key, String versionId, Map<String, String> attributes) {}
 
   private final Database db;
+  private final ObjectLockClock lockClock;
 
-  public VersionAttributeUpdater(Database db) {
+  public VersionAttributeUpdater(Database db, RuntimeEnvironment env) {
     this.db = db;
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
   public Future<ObjectHead> update(UpdateVersionAttributes request) {
     SqlIds.requireText("bucket", request.bucket());
     SqlIds.requireText("key", request.key());
-    var key = new BucketKey(request.bucket(), request.key());
     // A retry after an in-doubt commit could change a version written since.
     return db.inTransactionAtMostOnce(tx ->
         ObjectRowMapper.lockBucket(tx, request.bucket())
-            .compose(_ ->
-                Database.run(
-                    tx,
-                    ObjectRowMapper.LOCK_HEADS,
-                    ObjectRowMapper.sortedKeyParameters(Stream.of(key))))
-            .compose(heads ->
-                ObjectRepository.findVersion(
-                        (sql, values) -> Database.run(tx, sql, values),
-                        request.bucket(),
-                        request.key(),
-                        request.versionId())
-                    .compose(row ->
-                        // Without a locked head, the key was created after the attempt to lock it.
-                        heads.size() == 0
-                            ? Future.failedFuture(new TransactionConflictException())
-                            : update(tx, request, row))));
+            .compose(buckets -> {
+              var bucket = buckets.get(request.bucket());
+              if (bucket == null) {
+                throw CatalogErrors.bucketNotFound(request.bucket());
+              }
+              return lockVersion(tx, request).compose(row -> update(tx, bucket, request, row));
+            }));
   }
 
-  private Future<ObjectHead> update(SqlConnection tx, UpdateVersionAttributes request, Row row) {
+  private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {
+    var key = new BucketKey(request.bucket(), request.key());
+    return Database.run(
+            tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(Stream.of(key)))
+        .compose(heads ->
+            ObjectRepository.findVersion(
+                    (sql, values) -> Database.run(tx, sql, values),
+                    request.bucket(),
+                    request.key(),
+                    request.versionId())
+                .map(row -> {
+                  if (heads.size() == 0) {
+                    // The key was created after the attempt to lock it.
+                    throw new TransactionConflictException();
+                  }
+                  return row;
+                }));
+  }
+
+  private Future<ObjectHead> update(
+      SqlConnection tx, LockedBucket bucket, UpdateVersionAttributes request, Row row) {
     var info = ObjectRowMapper.toObjectInfo(row);
     var attributes = request.applyTo(info.attributes());
+    ObjectLockDecision.requireSupported(bucket, attributes);
+    ObjectLockDecision.requireRetentionKept(
+        info.attributes(),
+        attributes,
+        lockClock.now(bucket.databaseTime()),
+        request.bypassGovernance());
     CommitDecision.requireAttributes(attributes);
     var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));
     if (attributes.equals(info.attributes())) {

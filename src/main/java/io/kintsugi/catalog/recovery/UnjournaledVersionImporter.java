@@ -5,6 +5,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.CommitTransaction.ObjectCommitted;
+import io.kintsugi.catalog.object.ObjectLockDecision;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
@@ -100,7 +101,7 @@ final class UnjournaledVersionImporter {
                   sequence.getLong(0) + 1,
                   ChangeKind.OBJECT_COMMITTED.storedName(),
                   version.startedAt(),
-                  JsonCodec.encodeToString(toChangeBody(transition)));
+                  JsonCodec.encodeToString(toChangeBody(bucket, transition)));
           return new ChangeReplayer(tx).apply(List.of(change));
         })
         .map(_ -> new ImportResult(null));
@@ -110,12 +111,14 @@ final class UnjournaledVersionImporter {
     return rows.size() == 0 ? null : ObjectRowMapper.toVersionRef(rows.iterator().next());
   }
 
-  private ObjectCommitted toChangeBody(VersioningMode.VersionTransition transition) {
+  private ObjectCommitted toChangeBody(
+      LockedBucket bucket, VersioningMode.VersionTransition transition) {
     return new ObjectCommitted(
         version.bucket(),
         version.key(),
         version.versionId(),
-        ObjectRowMapper.truncateToMicros(version.info()),
+        ObjectLockDecision.withDefaultRetention(
+            bucket, ObjectRowMapper.truncateToMicros(version.info())),
         version.segments(),
         transition.nullVersion(),
         transition.deleted().stream().map(SqlIds::hex).toList());

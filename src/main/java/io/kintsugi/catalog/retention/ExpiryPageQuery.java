@@ -2,6 +2,7 @@ package io.kintsugi.catalog.retention;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
@@ -28,7 +29,8 @@ final class ExpiryPageQuery {
                       (SELECT o.created FROM object o WHERE o.bucket_id = $1 AND o.key = v.key),
                       now()),
              (SELECT count(*) FROM (SELECT FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
-                                       AND n.noncurrent AND n.seq > v.seq LIMIT %d) newer)
+                                       AND n.noncurrent AND n.seq > v.seq LIMIT %d) newer),
+             v.attributes
         FROM version v
        WHERE v.bucket_id = $1 AND v.noncurrent AND v.key >= $2 AND (v.key < $3 OR $3 = '')
          AND v.key >= $4 AND (v.key > $4 OR v.seq < $5::text::bigint)
@@ -41,17 +43,23 @@ final class ExpiryPageQuery {
       SELECT CASE WHEN o.marker THEN 'DELETE_MARKERS' ELSE 'OBJECTS' END, o.key, o.version_id,
              coalesce($5::text, ''), o.size_bytes, o.created,
              (o.marker AND EXISTS (SELECT FROM version n WHERE n.bucket_id = $1 AND n.key = o.key
-                                      AND n.noncurrent OFFSET 0))::int::bigint
+                                      AND n.noncurrent OFFSET 0))::int::bigint,
+             '{}'::jsonb
         FROM object o
        WHERE o.bucket_id = $1 AND o.key >= $2 AND (o.key < $3 OR $3 = '') AND o.key > $4
        ORDER BY o.key LIMIT $6
       """;
 
+  /// Costs one more index lookup per row.
+  private static final String CURRENT_WITH_ATTRIBUTES =
+      CURRENT.replace(
+          "'{}'::jsonb", "(SELECT v.attributes FROM version v WHERE v.version_id = o.version_id)");
+
   private static final String UPLOADS =
       """
       SELECT 'UPLOADS', u.key, u.upload_id, u.upload_id::text,
              (SELECT coalesce(sum(size_bytes), 0) FROM part WHERE upload_id = u.upload_id)::bigint,
-             u.created, 0::bigint
+             u.created, 0::bigint, '{}'::jsonb
         FROM upload u
        WHERE u.bucket_id = $1 AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')
          AND u.key >= $4 AND (u.key > $4 OR u.upload_id > $5::text::uuid)
@@ -66,7 +74,10 @@ final class ExpiryPageQuery {
     var sql =
         switch (request.phase()) {
           case NONCURRENT -> NONCURRENT;
-          case CURRENT -> CURRENT;
+          case CURRENT ->
+              rules.stream().anyMatch(rule -> rule.filter() != null)
+                  ? CURRENT_WITH_ATTRIBUTES
+                  : CURRENT;
           case UPLOADS -> UPLOADS;
         };
     var lowest = rules.stream().map(RetentionRule::prefix).min(Utf8Order.COMPARATOR).orElseThrow();
@@ -103,6 +114,7 @@ final class ExpiryPageQuery {
         row.getString(3),
         row.getLong(4),
         row.getOffsetDateTime(5).toInstant(),
-        row.getLong(6));
+        row.getLong(6),
+        ObjectRowMapper.toStringMap(row.getJsonObject(7)));
   }
 }

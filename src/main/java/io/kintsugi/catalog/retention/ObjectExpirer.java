@@ -6,6 +6,8 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.catalog.object.ObjectDeleter;
+import io.kintsugi.catalog.object.ObjectLockClock;
+import io.kintsugi.catalog.object.ObjectLockDecision;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -30,16 +32,19 @@ import java.util.Set;
 ///
 /// The page is first read without locks. The keys of the expired versions are then locked and the
 /// page is read again. Only a version that has expired in both reads is deleted, so a key that was
-/// overwritten in between survives. Deletions take the same journaled path as a client's.
+/// overwritten or retagged in between survives. Deletions take the same journaled path as a
+/// client's, which enforces Object Lock.
 public final class ObjectExpirer {
   private final Database db;
   private final RuntimeEnvironment env;
   private final ObjectDeleter deleter;
+  private final ObjectLockClock lockClock;
 
   public ObjectExpirer(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
     deleter = new ObjectDeleter(db, env);
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
   public Future<ExpiredPage> expire(ExpirePage request) {
@@ -69,7 +74,8 @@ public final class ObjectExpirer {
   private static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
     return switch (phase) {
       case NONCURRENT -> rule.noncurrentAfterMillis() != null;
-      case CURRENT -> rule.expireAfterMillis() != null || rule.removeDeleteMarkers();
+      case CURRENT ->
+          rule.expireAfterMillis() != null || rule.expireAt() != null || rule.removeDeleteMarkers();
       case UPLOADS -> rule.abortUploadsAfterMillis() != null;
     };
   }
@@ -78,7 +84,7 @@ public final class ObjectExpirer {
       SqlConnection tx, LockedBucket bucket, ExpirePage request, List<RetentionRule> rules) {
     return ExpiryPageQuery.read(tx, bucket.id(), request, rules)
         .compose(page -> {
-          var expired = selectExpired(request.bucket(), page, rules);
+          var expired = selectExpired(request.bucket(), bucket, page, rules);
           var next =
               page.size() < ExpiryPageQuery.PAGE_SIZE
                   ? null
@@ -92,10 +98,19 @@ public final class ObjectExpirer {
   }
 
   private List<ExpiredItem> selectExpired(
-      String bucket, List<ExpiryCandidate> page, List<RetentionRule> rules) {
+      String bucket,
+      LockedBucket lockedBucket,
+      List<ExpiryCandidate> page,
+      List<RetentionRule> rules) {
     var now = env.clock().instant();
     var items = new ArrayList<ExpiredItem>();
+    var lockTime = lockClock.now(lockedBucket.databaseTime());
     for (var row : page) {
+      // A current version may be locked: it only gets a delete marker.
+      if (row.kind() == ExpiryKind.NONCURRENT_VERSIONS
+          && ObjectLockDecision.preventsDeletion(row.attributes(), lockTime, false)) {
+        continue;
+      }
       row.findExpiringRule(rules, now)
           .ifPresent(rule ->
               items.add(
@@ -144,7 +159,7 @@ public final class ObjectExpirer {
     return Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(keys))
         .compose(_ -> ExpiryPageQuery.read(tx, bucket.id(), request, rules))
         .compose(page -> {
-          var stillExpired = Set.copyOf(selectExpired(request.bucket(), page, rules));
+          var stillExpired = Set.copyOf(selectExpired(request.bucket(), bucket, page, rules));
           var confirmed = expired.stream().filter(stillExpired::contains).toList();
           var deletes = confirmed.stream().map(ObjectExpirer::toDeleteKey).toList();
           return deleter

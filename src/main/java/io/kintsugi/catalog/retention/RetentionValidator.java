@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.retention;
 
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
@@ -17,6 +18,9 @@ final class RetentionValidator {
   private static final int MAX_RULES = 1_000;
   private static final int MAX_ID_LENGTH = 255;
   private static final int MAX_PREFIX_LENGTH = 1_024;
+  private static final int MAX_TAGS = 10;
+  private static final int MAX_TAG_KEY_LENGTH = 128;
+  private static final int MAX_TAG_VALUE_LENGTH = 256;
   private static final long MAX_DAYS = 36_500;
 
   private final Map<String, String> errors = new LinkedHashMap<>();
@@ -68,15 +72,48 @@ final class RetentionValidator {
         rule.keepNoncurrent() == 0 || rule.noncurrentAfterMillis() != null,
         path + ".keep_noncurrent",
         "requires noncurrent_after");
+    require(
+        rule.expireAt() == null || rule.expireAfterMillis() == null,
+        path + ".expire_at",
+        "cannot be combined with expire_after");
+    if (rule.filter() != null) {
+      checkFilter(path + ".filter", rule.filter());
+      require(
+          !rule.removeDeleteMarkers() && rule.abortUploadsAfterMillis() == null,
+          path + ".filter",
+          "cannot select delete markers or uploads, which have no tags or size");
+    }
     // A disabled rule needs no action: it exempts its bucket from the global rules.
     require(
         !rule.enabled()
             || rule.expireAfterMillis() != null
+            || rule.expireAt() != null
             || rule.noncurrentAfterMillis() != null
             || rule.removeDeleteMarkers()
             || rule.abortUploadsAfterMillis() != null,
         path,
         "must expire objects, noncurrent versions, delete markers or uploads");
+  }
+
+  private void checkFilter(String path, RetentionFilter filter) {
+    require(
+        filter.tags().size() <= MAX_TAGS,
+        path + ".tags",
+        "must have at most " + MAX_TAGS + " entries");
+    filter
+        .tags()
+        .forEach((key, value) -> {
+          require(!key.isEmpty(), path + ".tags", "must not have an empty key");
+          checkText(path + ".tags", key, MAX_TAG_KEY_LENGTH);
+          checkText(path + ".tags", value, MAX_TAG_VALUE_LENGTH);
+        });
+    var larger = filter.largerThanBytes();
+    var smaller = filter.smallerThanBytes();
+    require(larger == null || larger >= 0, path + ".larger_than", "must not be negative");
+    require(
+        smaller == null || smaller > (larger == null ? 0 : larger),
+        path + ".smaller_than",
+        "must be positive and exceed larger_than");
   }
 
   private void checkText(String field, String text, int maxLength) {

@@ -12,7 +12,10 @@ public enum BucketDocumentKind {
   TAGGING("tagging"),
   OBJECT_LOCK("object-lock"),
   OWNERSHIP("ownership"),
-  PUBLIC_ACCESS_BLOCK("public-access-block");
+  PUBLIC_ACCESS_BLOCK("public-access-block"),
+
+  /// The retention policy that governs the bucket, if it has rules. It can only be read here.
+  LIFECYCLE("lifecycle");
 
   private final String storedName;
 

@@ -44,7 +44,9 @@ public final class CatalogAttributeContract {
     }
   }
 
-  /// Replaces one document of a bucket or tree. Fails with NOT_FOUND (`what=bucket`).
+  /// Replaces one document of a bucket or tree. Fails with NOT_FOUND (`what=bucket`). The Object
+  /// Lock document cannot be removed, and setting it fails with CONFLICT (`what=bucket-state`)
+  /// unless versioning is enabled.
   ///
   /// @param content at most 256 KiB, or null to remove the document
   public record SetBucketDocument(
@@ -56,15 +58,27 @@ public final class CatalogAttributeContract {
   /// @param versionId null for the current version
   /// @param removedPrefixes attributes whose name starts with one of these are removed first
   /// @param values the attributes to add or replace
+  /// @param bypassGovernance whether the caller may weaken a governance retention. Weakening a
+  ///   retention otherwise fails with FORBIDDEN.
   public record UpdateVersionAttributes(
       String bucket,
       String key,
       @Nullable String versionId,
       List<String> removedPrefixes,
-      Map<String, String> values) {
+      Map<String, String> values,
+      boolean bypassGovernance) {
     public UpdateVersionAttributes {
       removedPrefixes = List.copyOf(removedPrefixes);
       values = Map.copyOf(values);
+    }
+
+    public UpdateVersionAttributes(
+        String bucket,
+        String key,
+        @Nullable String versionId,
+        List<String> removedPrefixes,
+        Map<String, String> values) {
+      this(bucket, key, versionId, removedPrefixes, values, false);
     }
 
     public Map<String, String> applyTo(Map<String, String> attributes) {

@@ -1,6 +1,8 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -134,7 +136,8 @@ public final class CatalogContract {
   }
 
   /// Updates the non-null settings of a bucket. A new layout applies to subsequent writes. Fails
-  /// with NOT_FOUND (`what=bucket`) or PRECONDITION_FAILED.
+  /// with NOT_FOUND (`what=bucket`), PRECONDITION_FAILED, or CONFLICT (`what=bucket-state`) if it
+  /// suspends the versioning of a bucket with Object Lock.
   ///
   /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
@@ -231,7 +234,21 @@ public final class CatalogContract {
   ///   absent, an unversioned bucket deletes the current version and a versioned bucket adds a
   ///   delete marker.
   /// @param condition evaluated against the given version, or else the current one
-  public record DeleteKey(String key, @Nullable String versionId, WritePrecondition condition) {}
+  /// @param bypassGovernance whether the caller may delete a version under governance retention. A
+  ///   locked version is otherwise reported as FORBIDDEN.
+  public record DeleteKey(
+      String key,
+      @Nullable String versionId,
+      WritePrecondition condition,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean bypassGovernance) {
+    public DeleteKey(String key, @Nullable String versionId, WritePrecondition condition) {
+      this(key, versionId, condition, false);
+    }
+
+    public DeleteKey withBypassGovernance(boolean bypass) {
+      return new DeleteKey(key, versionId, condition, bypass);
+    }
+  }
 
   public record DeleteResult(List<DeletedKey> keys) {
     public DeleteResult {

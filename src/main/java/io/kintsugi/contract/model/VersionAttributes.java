@@ -3,6 +3,8 @@ package io.kintsugi.contract.model;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /// The names of the attributes of an object version, and their form in a shard footer. The names
 /// are stored in the journal and in footers and must never change.
@@ -16,11 +18,38 @@ public final class VersionAttributes {
   /// Followed by the key of a tag.
   public static final String TAG_PREFIX = "tag:";
 
+  /// Starts the names of all Object Lock attributes.
+  public static final String LOCK_PREFIX = "lock:";
+
+  public static final String RETENTION_PREFIX = LOCK_PREFIX + "retention-";
+  static final String RETENTION_MODE = RETENTION_PREFIX + "mode";
+  static final String RETAIN_UNTIL = RETENTION_PREFIX + "until";
+
+  /// `ON` or `OFF`.
+  public static final String LEGAL_HOLD = LOCK_PREFIX + "legal-hold";
+
   /// A footer keeps the initial attributes among its headers, so that its format is unchanged. No
   /// HTTP header name contains a colon.
   private static final String FOOTER_PREFIX = ":";
 
   private VersionAttributes() {}
+
+  /// Returns the tags among the attributes, sorted by key.
+  public static SortedMap<String, String> tags(Map<String, String> attributes) {
+    var tags = new TreeMap<String, String>();
+    attributes.forEach((name, value) -> {
+      if (name.startsWith(TAG_PREFIX)) {
+        tags.put(name.substring(TAG_PREFIX.length()), value);
+      }
+    });
+    return tags;
+  }
+
+  public static Map<String, String> ofTags(Map<String, String> tags) {
+    var attributes = new HashMap<String, String>();
+    tags.forEach((key, value) -> attributes.put(TAG_PREFIX + key, value));
+    return attributes;
+  }
 
   /// Returns the attributes whose name starts with one of the prefixes.
   public static Map<String, String> select(Map<String, String> attributes, List<String> prefixes) {

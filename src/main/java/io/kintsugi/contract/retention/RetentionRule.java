@@ -1,5 +1,9 @@
 package io.kintsugi.contract.retention;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
+import java.time.Instant;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Describes what expires under one key prefix. A null age means never.
@@ -10,6 +14,10 @@ import org.jspecify.annotations.Nullable;
 /// @param keepNoncurrent how many of a key's newest noncurrent versions are kept at any age
 /// @param removeDeleteMarkers whether a delete marker is removed once it is its key's only version
 /// @param abortUploadsAfterMillis the age at which an open multipart upload is aborted
+/// @param filter further conditions on a version, or null if there are none
+/// @param expireAt the time from which current versions expire at any age
+/// @param plainPrefix whether an S3 client gave the prefix without a `Filter` element, and
+///   therefore expects it back in that form
 public record RetentionRule(
     String id,
     boolean enabled,
@@ -18,6 +26,45 @@ public record RetentionRule(
     @Nullable Long noncurrentAfterMillis,
     int keepNoncurrent,
     boolean removeDeleteMarkers,
-    @Nullable Long abortUploadsAfterMillis) {
+    @Nullable Long abortUploadsAfterMillis,
+    @Nullable RetentionFilter filter,
+    @Nullable Instant expireAt,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) boolean plainPrefix) {
   public static final int MAX_KEEP_NONCURRENT = 100;
+
+  public RetentionRule {
+    filter = RetentionFilter.NONE.equals(filter) ? null : filter;
+  }
+
+  public RetentionRule(
+      String id,
+      boolean enabled,
+      String prefix,
+      @Nullable Long expireAfterMillis,
+      @Nullable Long noncurrentAfterMillis,
+      int keepNoncurrent,
+      boolean removeDeleteMarkers,
+      @Nullable Long abortUploadsAfterMillis) {
+    this(
+        id,
+        enabled,
+        prefix,
+        expireAfterMillis,
+        noncurrentAfterMillis,
+        keepNoncurrent,
+        removeDeleteMarkers,
+        abortUploadsAfterMillis,
+        null,
+        null,
+        false);
+  }
+
+  public boolean selects(String key, long sizeBytes, Map<String, String> attributes) {
+    return key.startsWith(prefix) && (filter == null || filter.matches(sizeBytes, attributes));
+  }
+
+  /// Returns when a selected current version expires, or null if it never does.
+  public @Nullable Instant expiryOf(Instant created) {
+    return expireAfterMillis == null ? expireAt : created.plusMillis(expireAfterMillis);
+  }
 }

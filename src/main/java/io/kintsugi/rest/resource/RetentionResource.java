@@ -8,6 +8,7 @@ import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.SweepReport;
 import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -21,8 +22,13 @@ import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for retention policies, dry runs and sweeps. PUT changes only the fields it
@@ -97,7 +103,29 @@ public final class RetentionResource {
         rule.durationMillis("noncurrent_after"),
         requireNonNullElse(rule.intValue("keep_noncurrent"), 0),
         requireNonNullElse(rule.flag("remove_delete_markers"), false),
-        rule.durationMillis("abort_uploads_after"));
+        rule.durationMillis("abort_uploads_after"),
+        readFilter(rule.object("filter")),
+        readExpireAt(rule),
+        false);
+  }
+
+  private static @Nullable RetentionFilter readFilter(@Nullable JsonFieldReader filter) {
+    return filter == null
+        ? null
+        : new RetentionFilter(
+            requireNonNullElse(filter.textMap("tags"), Map.of()),
+            filter.longValue("larger_than"),
+            filter.longValue("smaller_than"));
+  }
+
+  private static @Nullable Instant readExpireAt(JsonFieldReader rule) {
+    var text = rule.text("expire_at");
+    try {
+      return text == null ? null : OffsetDateTime.parse(text).toInstant();
+    } catch (DateTimeParseException _) {
+      rule.reject("expire_at", "must be a time such as 2030-01-01T00:00:00Z");
+      return null;
+    }
   }
 
   private static RestResponse toResponse(RetentionPolicy policy, @Nullable String bucket) {
@@ -140,8 +168,25 @@ public final class RetentionResource {
     putAge(json, "expire_after", rule.expireAfterMillis());
     putAge(json, "noncurrent_after", rule.noncurrentAfterMillis());
     putAge(json, "abort_uploads_after", rule.abortUploadsAfterMillis());
+    if (rule.expireAt() != null) {
+      json.put("expire_at", rule.expireAt().toString());
+    }
+    if (rule.filter() != null) {
+      json.put("filter", toJson(rule.filter()));
+    }
     return json.put("keep_noncurrent", rule.keepNoncurrent())
         .put("remove_delete_markers", rule.removeDeleteMarkers());
+  }
+
+  private static JsonObject toJson(RetentionFilter filter) {
+    var json = JsonObject.of("tags", new JsonObject(new TreeMap<>(filter.tags())));
+    if (filter.largerThanBytes() != null) {
+      json.put("larger_than", filter.largerThanBytes());
+    }
+    if (filter.smallerThanBytes() != null) {
+      json.put("smaller_than", filter.smallerThanBytes());
+    }
+    return json;
   }
 
   private static JsonObject toJson(ExpiredItem item) {

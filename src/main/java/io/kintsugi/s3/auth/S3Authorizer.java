@@ -54,7 +54,7 @@ public final class S3Authorizer {
           bucket(S3Action.GET_BUCKET_VERSIONING, op.bucket());
       case S3Operation.PutBucketVersioning op ->
           bucket(S3Action.PUT_BUCKET_VERSIONING, op.bucket());
-      case S3Operation.GetBucketSetting op -> bucket(readAction(op.setting(), false), op.bucket());
+      case S3Operation.GetBucketSetting op -> bucket(readAction(op.setting()), op.bucket());
       case S3Operation.GetBucketEncryption op -> bucket(S3Action.GET_ENCRYPTION, op.bucket());
       case S3Operation.PutBucketEncryption op -> bucket(S3Action.PUT_ENCRYPTION, op.bucket());
       case S3Operation.DeleteBucketEncryption op -> bucket(S3Action.PUT_ENCRYPTION, op.bucket());
@@ -68,13 +68,31 @@ public final class S3Authorizer {
           object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
       case S3Operation.GetObjectAttributes op ->
           object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
-      case S3Operation.GetObjectSetting op ->
-          object(readAction(op.setting(), true), op.bucket(), op.key(), op.versionId());
+
       case S3Operation.PutObject op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
       case S3Operation.DeleteObject op ->
           object(S3Action.DELETE_OBJECT, op.bucket(), op.key(), op.versionId());
       // Each key is authorized after the body has been read.
       case S3Operation.DeleteObjects op -> bucket(S3Action.DELETE_OBJECT, op.bucket());
+      case S3Operation.GetBucketTagging op -> bucket(S3Action.GET_BUCKET_TAGGING, op.bucket());
+      case S3Operation.PutBucketTagging op -> bucket(S3Action.PUT_BUCKET_TAGGING, op.bucket());
+      case S3Operation.DeleteBucketTagging op -> bucket(S3Action.PUT_BUCKET_TAGGING, op.bucket());
+      case S3Operation.GetObjectLockConfiguration op ->
+          bucket(S3Action.GET_OBJECT_LOCK, op.bucket());
+      case S3Operation.PutObjectLockConfiguration op ->
+          bucket(S3Action.PUT_OBJECT_LOCK, op.bucket());
+      case S3Operation.GetObjectTagging op ->
+          object(S3Action.GET_OBJECT_TAGGING, op.bucket(), op.key(), op.versionId());
+      case S3Operation.PutObjectTagging op ->
+          object(S3Action.PUT_OBJECT_TAGGING, op.bucket(), op.key(), op.versionId());
+      case S3Operation.GetObjectRetention op ->
+          object(S3Action.GET_OBJECT_RETENTION, op.bucket(), op.key(), op.versionId());
+      case S3Operation.PutObjectRetention op ->
+          object(S3Action.PUT_OBJECT_RETENTION, op.bucket(), op.key(), op.versionId());
+      case S3Operation.GetObjectLegalHold op ->
+          object(S3Action.GET_OBJECT_LEGAL_HOLD, op.bucket(), op.key(), op.versionId());
+      case S3Operation.PutObjectLegalHold op ->
+          object(S3Action.PUT_OBJECT_LEGAL_HOLD, op.bucket(), op.key(), op.versionId());
       case S3Operation.DeleteObjectTagging op ->
           object(S3Action.DELETE_OBJECT_TAGGING, op.bucket(), op.key(), op.versionId());
       case S3Operation.CreateUpload op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
@@ -94,17 +112,13 @@ public final class S3Authorizer {
     };
   }
 
-  private static S3Action readAction(S3Operation.Setting setting, boolean ofObject) {
+  private static S3Action readAction(S3Operation.Setting setting) {
     return switch (setting) {
       case ACCELERATE -> S3Action.GET_ACCELERATE;
-      case LEGAL_HOLD -> S3Action.GET_OBJECT_LEGAL_HOLD;
       case LOGGING -> S3Action.GET_BUCKET_LOGGING;
       case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;
-      case OBJECT_LOCK -> S3Action.GET_OBJECT_LOCK;
       case REPLICATION -> S3Action.GET_REPLICATION;
       case REQUEST_PAYMENT -> S3Action.GET_REQUEST_PAYMENT;
-      case RETENTION -> S3Action.GET_OBJECT_RETENTION;
-      case TAGGING -> ofObject ? S3Action.GET_OBJECT_TAGGING : S3Action.GET_BUCKET_TAGGING;
       case WEBSITE -> S3Action.GET_BUCKET_WEBSITE;
     };
   }

@@ -15,6 +15,7 @@ import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.handler.FederatedBucketCache;
+import io.kintsugi.s3.handler.NewVersionAttributes;
 import io.kintsugi.s3.handler.ObjectSource;
 import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.RequestEncryption;
@@ -33,7 +34,6 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.time.Instant;
-import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -132,7 +132,7 @@ public final class TreeCopyHandlers {
                 targetInfo.metadata(),
                 condition,
                 sink.offer(),
-                Map.of(),
+                NewVersionAttributes.of(context),
                 encryption))
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());

@@ -9,9 +9,12 @@ import io.kintsugi.s3.handler.GetHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.ObjectAclHandlers;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ObjectLockFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.Map;
@@ -45,6 +48,7 @@ public final class TreeHandlers {
   }
 
   public Future<Void> handle(S3RequestContext context, S3Operation operation) {
+    rejectTagsAndLocks(context.head());
     return switch (operation) {
       case S3Operation.HeadBucket(var bucket) ->
           findTree(bucket)
@@ -70,12 +74,11 @@ public final class TreeHandlers {
                   _ -> Future.failedFuture(S3GatewayException.of(S3ErrorCode.NO_SUCH_ENCRYPTION)));
       case S3Operation.GetBucketSetting get ->
           findTree(get.bucket())
-              .onSuccess(
-                  _ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), false))
+              .onSuccess(_ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting()))
               .mapEmpty();
-      case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
       case S3Operation.GetObjectAcl get -> aclHandlers.get(context, get);
       case S3Operation.PutObjectAcl put -> aclHandlers.putOnFile(context, put);
+      case S3Operation.GetObjectTagging get -> getHandlers.getTags(context, get);
       case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
       case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.GetObject get -> getHandlers.get(context, get);
@@ -101,6 +104,17 @@ public final class TreeHandlers {
           throw S3GatewayException.of(
               S3ErrorCode.ACCESS_DENIED, "This operation is not supported on federated buckets.");
     };
+  }
+
+  /// A file has no attributes. Ignoring a lock would leave it unprotected without notice.
+  private static void rejectTagsAndLocks(S3RequestHead head) {
+    if (!TagSet.fromHeader(head).isEmpty()
+        || head.headers().keySet().stream()
+            .anyMatch(name -> name.startsWith(ObjectLockFormat.HEADER_PREFIX))) {
+      throw S3GatewayException.of(
+          S3ErrorCode.NOT_IMPLEMENTED,
+          "Federated buckets support neither object tags nor Object Lock.");
+    }
   }
 
   private Future<Tree> findTree(String bucket) {

@@ -4,6 +4,7 @@ import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -15,6 +16,7 @@ import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.kintsugi.web.auth.AccessPolicy;
@@ -78,18 +80,22 @@ public final class BucketHandlers {
                                 null,
                                 null,
                                 parseLocation(document),
-                                initialDocuments(context, accessDocuments)))))
+                                initialDocuments(context, document, accessDocuments)))))
         .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
   }
 
-  /// Returns the documents that the headers of a CreateBucket request ask for.
+  /// Returns the documents that a CreateBucket request asks for.
   private static Map<BucketDocumentKind, String> initialDocuments(
-      S3RequestContext context, Map<BucketDocumentKind, String> accessDocuments) {
+      S3RequestContext context, byte[] body, Map<BucketDocumentKind, String> accessDocuments) {
     var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
     documents.putAll(accessDocuments);
+    var tags = TagSet.fromCreateBucket(body);
+    if (!tags.isEmpty()) {
+      documents.put(BucketDocumentKind.TAGGING, TaggingHandlers.toDocument(tags));
+    }
     if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
-      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
+      documents.put(BucketDocumentKind.OBJECT_LOCK, new ObjectLockConfiguration(null).toDocument());
     }
     return documents;
   }
@@ -152,18 +158,7 @@ public final class BucketHandlers {
 
   public Future<Void> getSetting(S3RequestContext context, S3Operation.GetBucketSetting get) {
     return find(get.bucket())
-        .onSuccess(_ -> respondWithSetting(context.exchange(), get.setting(), false))
-        .mapEmpty();
-  }
-
-  /// Tags are not supported, so this only checks that the object exists.
-  public Future<Void> deleteTagging(
-      S3RequestContext context, S3Operation.DeleteObjectTagging delete) {
-    return env.bus()
-        .request(
-            CatalogContract.HEAD_OBJECT,
-            new CatalogContract.HeadObject(delete.bucket(), delete.key(), delete.versionId()))
-        .onSuccess(_ -> context.exchange().respond(204))
+        .onSuccess(_ -> respondWithSetting(context.exchange(), get.setting()))
         .mapEmpty();
   }
 
@@ -171,12 +166,7 @@ public final class BucketHandlers {
     return env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(bucket));
   }
 
-  public static void respondWithSetting(
-      S3Exchange exchange, S3Operation.Setting setting, boolean forObject) {
-    if (setting == S3Operation.Setting.TAGGING && forObject) {
-      exchange.respond(200, XmlWriter.document("Tagging").open("TagSet").close());
-      return;
-    }
+  public static void respondWithSetting(S3Exchange exchange, S3Operation.Setting setting) {
     var document = setting.rootElement();
     var notFoundError = setting.notFoundError();
     if (document == null) {

@@ -27,7 +27,6 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Handles CopyObject and UploadPartCopy between regular buckets.
@@ -65,6 +64,7 @@ public final class CopyHandlers {
             .compose(condition -> requestCopy(context, copy, condition, info))
             .map(stored -> {
               var exchange = context.exchange();
+              VersionStateHeaders.addExpiration(context, copy.key(), stored.info());
               PutHandlers.addVersionHeader(exchange, stored.publicId());
               exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
               RequestEncryption.addResponseHeaders(context, stored.info());
@@ -106,7 +106,7 @@ public final class CopyHandlers {
             ReadPreconditions.parseWriteCondition(context.head()),
             context.exchange().id(),
             NewVersionAttributes.of(context),
-            List.of(),
+            NewVersionAttributes.inheritedByCopy(context.head()),
             ObjectHeaders.parseCopyOptions(context.head()),
             EncryptionHeaders.sourceCustomerKey(context.head()),
             RequestEncryption.forNewObject(context)));

@@ -37,7 +37,7 @@ public final class DeleteHandlers {
   public Future<Void> deleteObject(S3RequestContext context, S3Operation.DeleteObject delete) {
     var condition = parseCondition(context.head());
     var key = new CatalogContract.DeleteKey(delete.key(), delete.versionId(), condition);
-    return delete(delete.bucket(), List.of(key))
+    return delete(context, delete.bucket(), List.of(key))
         .compose(deleted -> {
           for (var outcome : deleted.keys()) {
             var code = outcome.failedCode();
@@ -72,7 +72,7 @@ public final class DeleteHandlers {
   public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
     return readDeleteRequest(env, context, bucket)
         .compose(document ->
-            delete(bucket, distinct(document.keys()))
+            delete(context, bucket, distinct(document.keys()))
                 .onSuccess(deleted ->
                     context
                         .exchange()
@@ -81,7 +81,14 @@ public final class DeleteHandlers {
   }
 
   private Future<CatalogContract.DeleteResult> delete(
-      String bucket, List<CatalogContract.DeleteKey> keys) {
+      S3RequestContext context, String bucket, List<CatalogContract.DeleteKey> requested) {
+    var keys =
+        requested.stream()
+            .map(key ->
+                key.withBypassGovernance(
+                    ObjectLockHandlers.bypassesGovernance(
+                        context, bucket, key.key(), key.versionId())))
+            .toList();
     return env.bus()
         .request(CatalogContract.DELETE_OBJECTS, new CatalogContract.DeleteObjects(bucket, keys));
   }
@@ -121,7 +128,12 @@ public final class DeleteHandlers {
 
   private static S3GatewayException toError(String failureCode) {
     var code = FailureCode.parse(failureCode, FailureCode.INTERNAL_ERROR);
-    return S3GatewayException.from(KintsugiException.of(code, "The object was not deleted."));
+    return S3GatewayException.from(
+        KintsugiException.of(
+            code,
+            code == FailureCode.FORBIDDEN
+                ? "Access Denied because object protected by object lock."
+                : "The object was not deleted."));
   }
 
   /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum, and authorizes each

@@ -7,6 +7,7 @@ import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -25,6 +26,7 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.TagSet;
 import io.vertx.core.Future;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -147,13 +149,17 @@ public final class GetHandlers {
         });
   }
 
-  /// Handles object sub-resources such as `acl` and `tagging`.
-  public Future<Void> getSetting(S3RequestContext context, S3Operation.GetObjectSetting get) {
-    var headRequest =
-        new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
+  public Future<Void> getTags(S3RequestContext context, S3Operation.GetObjectTagging get) {
     return objectSource
-        .head(context.exchange(), headRequest)
-        .onSuccess(_ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), true))
+        .head(
+            context.exchange(),
+            new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true))
+        .onSuccess(object -> {
+          context.exchange().addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
+          context
+              .exchange()
+              .respond(200, TagSet.toXml(VersionAttributes.tags(object.info().attributes())));
+        })
         .mapEmpty();
   }
 
@@ -274,6 +280,7 @@ public final class GetHandlers {
       respondToUnmetCondition(context, result, opened.info());
       return;
     }
+    VersionStateHeaders.addForRead(context, plan.get(), opened.info());
     var slice = new ByteRange.Slice(opened.offset(), opened.lengthBytes());
     var headers = responseHeaders(context.head(), opened.info(), plan.range().hasBounds(), slice);
     headers.putAll(plan.partHeaders());
@@ -309,6 +316,7 @@ public final class GetHandlers {
     var range = plan.range();
     var slice = range.resolve(plan.isEmptyPart() ? 0 : info.sizeBytes());
     var headers = responseHeaders(context.head(), info, range.hasBounds(), slice);
+    VersionStateHeaders.addForRead(context, get, info);
     headers.put("content-length", Long.toString(slice.lengthBytes()));
     headers.putAll(partHeaders);
     exchange.respond(range.hasBounds() ? 206 : 200, headers);

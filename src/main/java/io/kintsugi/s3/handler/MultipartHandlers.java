@@ -98,6 +98,7 @@ public final class MultipartHandlers {
               env.bus()
                   .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .map(committed -> {
+                    VersionStateHeaders.addExpiration(context, complete.key(), committed.info());
                     PutHandlers.addVersionHeader(context.exchange(), committed.publicId());
                     var info = committed.info();
                     RequestEncryption.addResponseHeaders(context, info);

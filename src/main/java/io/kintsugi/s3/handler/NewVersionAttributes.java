@@ -1,16 +1,41 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ObjectLockFormat;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.TagSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// Collects the initial attributes of a version from a PUT, copy or CreateMultipartUpload request.
-final class NewVersionAttributes {
+public final class NewVersionAttributes {
   private NewVersionAttributes() {}
 
-  static Map<String, String> of(S3RequestContext context) {
+  public static Map<String, String> of(S3RequestContext context) {
     context.documents().requireExists();
     var attributes = new HashMap<>(context.exchange().access().newObjectAttributes());
+    attributes.putAll(tags(context.head()));
+    attributes.putAll(lock(context));
+    return attributes;
+  }
+
+  /// Returns the name prefixes of the attributes that a copy takes from its source.
+  static List<String> inheritedByCopy(S3RequestHead head) {
+    return TagSet.replacesTags(head) ? List.of() : List.of(VersionAttributes.TAG_PREFIX);
+  }
+
+  private static Map<String, String> tags(S3RequestHead head) {
+    boolean inherited = head.header("x-amz-copy-source") != null && !TagSet.replacesTags(head);
+    return inherited ? Map.of() : VersionAttributes.ofTags(TagSet.fromHeader(head));
+  }
+
+  private static Map<String, String> lock(S3RequestContext context) {
+    var attributes = ObjectLockFormat.parseHeaders(context.head(), context.exchange().now());
+    if (!attributes.isEmpty()) {
+      ObjectLockHandlers.requireEnabled(context);
+    }
     return attributes;
   }
 }

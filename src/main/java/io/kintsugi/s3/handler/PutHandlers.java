@@ -91,6 +91,7 @@ public final class PutHandlers {
                             attributes,
                             encryption))
                     .map(stored -> {
+                      VersionStateHeaders.addExpiration(context, put.key(), stored.info());
                       addVersionHeader(context.exchange(), stored.publicId());
                       RequestEncryption.addResponseHeaders(context, stored.info());
                       return stored.info().etag();

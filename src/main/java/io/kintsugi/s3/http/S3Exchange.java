@@ -20,6 +20,7 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.streams.ReadStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -129,6 +130,10 @@ public final class S3Exchange {
   /// Returns the authorization of the request, which precedes every handler.
   public RequestAccess access() {
     return Objects.requireNonNull(access);
+  }
+
+  public Instant now() {
+    return env.clock().instant();
   }
 
   public String id() {

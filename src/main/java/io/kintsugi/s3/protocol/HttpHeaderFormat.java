@@ -4,6 +4,7 @@ import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -64,6 +65,16 @@ public final class HttpHeaderFormat {
     try {
       return ZonedDateTime.parse(text.strip(), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
     } catch (DateTimeException e) {
+      return null;
+    }
+  }
+
+  /// Returns null unless the text is an ISO 8601 time with an offset and a four-digit year.
+  static @Nullable Instant parseIsoTime(String text) {
+    try {
+      var time = OffsetDateTime.parse(text.strip()).withOffsetSameInstant(ZoneOffset.UTC);
+      return time.getYear() < 0 || time.getYear() > 9999 ? null : time.toInstant();
+    } catch (DateTimeException _) {
       return null;
     }
   }

@@ -1,13 +1,18 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.parsers.ParserConfigurationException;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +31,8 @@ public final class LifecycleXml {
   private static final String NONCURRENT = "NoncurrentVersionExpiration";
   private static final String ABORT = "AbortIncompleteMultipartUpload";
   private static final String MARKER = "ExpiredObjectDeleteMarker";
+  private static final String LARGER = "ObjectSizeGreaterThan";
+  private static final String SMALLER = "ObjectSizeLessThan";
   private static final String KEEP = "NewerNoncurrentVersions";
 
   private LifecycleXml() {}
@@ -48,11 +55,15 @@ public final class LifecycleXml {
   public static XmlWriter write(List<RetentionRule> rules) {
     var xml = XmlWriter.document(ROOT);
     for (var rule : rules) {
-      xml.open("Rule").put("ID", rule.id()).open("Filter").put("Prefix", rule.prefix()).close();
+      xml.open("Rule").put("ID", rule.id());
+      writeFilter(xml, rule);
       xml.put("Status", rule.enabled() ? "Enabled" : "Disabled");
-      if (rule.expireAfterMillis() != null || rule.removeDeleteMarkers()) {
+      if (rule.expireAfterMillis() != null
+          || rule.expireAt() != null
+          || rule.removeDeleteMarkers()) {
         xml.open("Expiration")
             .put("Days", toDays(rule.expireAfterMillis()))
+            .put("Date", rule.expireAt())
             .put(MARKER, rule.removeDeleteMarkers() ? "true" : null)
             .close();
       }
@@ -68,6 +79,37 @@ public final class LifecycleXml {
       xml.close();
     }
     return xml;
+  }
+
+  private static void writeFilter(XmlWriter xml, RetentionRule rule) {
+    if (rule.plainPrefix()) {
+      xml.put("Prefix", rule.prefix());
+      return;
+    }
+    var filter = rule.filter();
+    if (filter == null) {
+      xml.open("Filter").put("Prefix", rule.prefix()).close();
+      return;
+    }
+    var prefix = rule.prefix().isEmpty() ? null : rule.prefix();
+    long conditions =
+        filter.tags().size()
+            + Stream.of(prefix, filter.largerThanBytes(), filter.smallerThanBytes())
+                .filter(Objects::nonNull)
+                .count();
+    xml.open("Filter");
+    if (conditions > 1) {
+      xml.open("And");
+    }
+    xml.put("Prefix", prefix);
+    filter
+        .tags()
+        .forEach((key, value) -> xml.open("Tag").put("Key", key).put("Value", value).close());
+    xml.put(LARGER, filter.largerThanBytes()).put(SMALLER, filter.smallerThanBytes());
+    if (conditions > 1) {
+      xml.close();
+    }
+    xml.close();
   }
 
   private static @Nullable Long toDays(@Nullable Long millis) {
@@ -92,36 +134,104 @@ public final class LifecycleXml {
 
   private static RetentionRule parseRule(Element element, String defaultId) {
     var rule = fields(element, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
-    var expiration = fields(rule.get("Expiration"), "Days", MARKER);
+    var expiration = fields(rule.get("Expiration"), "Days", "Date", MARKER);
     var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);
     var abort = fields(rule.get(ABORT), "DaysAfterInitiation");
     var id = text(rule.get("ID"));
     var keep = noncurrent.get(KEEP);
+    if (expiration.containsKey("Days") && expiration.containsKey("Date")) {
+      throw malformed("An Expiration has either Days or a Date.");
+    }
+    var conditions = findConditions(rule);
     return new RetentionRule(
         id.isEmpty() ? defaultId : id,
         choice("Status", text(rule.get("Status")), "Enabled", "Disabled"),
-        parsePrefix(rule),
+        text(single(conditions, "Prefix")),
         parseDays(expiration.get("Days")),
         parseDays(noncurrent.get("NoncurrentDays")),
         keep == null ? 0 : parsePositive(keep),
         expiration.containsKey(MARKER)
             && choice(MARKER, text(expiration.get(MARKER)), "true", "false"),
-        parseDays(abort.get("DaysAfterInitiation")));
+        parseDays(abort.get("DaysAfterInitiation")),
+        new RetentionFilter(
+            parseTags(conditions),
+            parseSize(single(conditions, LARGER)),
+            parseSize(single(conditions, SMALLER))),
+        parseDate(expiration.get("Date")),
+        rule.containsKey("Prefix"));
   }
 
-  private static String parsePrefix(Map<String, Element> rule) {
-    if (rule.containsKey("Prefix") == rule.containsKey("Filter")) {
+  /// Returns the elements that select objects, all of which must match.
+  private static List<Element> findConditions(Map<String, Element> rule) {
+    var prefix = rule.get("Prefix");
+    var filter = rule.get("Filter");
+    if (prefix != null && filter == null) {
+      return List.of(prefix);
+    }
+    if (prefix != null || filter == null) {
       throw malformed("A Rule needs either a Filter or a Prefix.");
     }
-    if (rule.containsKey("Prefix")) {
-      return text(rule.get("Prefix"));
-    }
-    var filter = fields(rule.get("Filter"), "Prefix", "And");
-    if (filter.size() > 1) {
+    var conditions = children(filter);
+    if (conditions.size() > 1) {
       throw malformed("A Filter can have only one element.");
     }
-    return text(
-        (filter.containsKey("And") ? fields(filter.get("And"), "Prefix") : filter).get("Prefix"));
+    var and = single(conditions, "And");
+    conditions = and == null ? conditions : children(and);
+    for (var condition : conditions) {
+      if (!List.of("Prefix", "Tag", LARGER, SMALLER).contains(condition.getLocalName())) {
+        throw unsupported(condition);
+      }
+    }
+    return conditions;
+  }
+
+  private static @Nullable Element single(List<Element> elements, String name) {
+    var found = elements.stream().filter(element -> element.getLocalName().equals(name)).toList();
+    if (found.size() > 1) {
+      throw malformed(name + " must not be repeated.");
+    }
+    return found.isEmpty() ? null : found.getFirst();
+  }
+
+  private static Map<String, String> parseTags(List<Element> conditions) {
+    var tags = new HashMap<String, String>();
+    for (var condition : conditions) {
+      if (condition.getLocalName().equals("Tag")) {
+        var tag = fields(condition, "Key", "Value");
+        if (!tag.containsKey("Key")) {
+          throw malformed("A Tag needs a Key.");
+        }
+        if (tags.put(text(tag.get("Key")), text(tag.get("Value"))) != null) {
+          throw S3GatewayException.of(
+              S3ErrorCode.INVALID_REQUEST, "Duplicate Tag Keys are not allowed.");
+        }
+      }
+    }
+    return tags;
+  }
+
+  private static @Nullable Long parseSize(@Nullable Element element) {
+    if (element == null) {
+      return null;
+    }
+    var text = text(element).strip();
+    if (!text.matches("[0-9]{1,18}")) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, element.getLocalName() + " must be a number of bytes.");
+    }
+    return Long.parseLong(text);
+  }
+
+  private static @Nullable Instant parseDate(@Nullable Element element) {
+    if (element == null) {
+      return null;
+    }
+    var date = HttpHeaderFormat.parseIsoTime(text(element));
+    if (date == null || !date.truncatedTo(ChronoUnit.DAYS).equals(date)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "Date must be an ISO 8601 time at midnight UTC.");
+    }
+    return date;
   }
 
   private static boolean choice(String name, String value, String yes, String no) {

@@ -43,8 +43,7 @@ public final class ObjectHeaders {
           "expires");
 
   /// Headers of unsupported features are rejected instead of ignored.
-  private static final List<String> UNSUPPORTED_PREFIXES =
-      List.of("x-amz-object-lock-", "x-amz-tagging", "x-amz-write-offset-bytes");
+  private static final List<String> UNSUPPORTED_PREFIXES = List.of("x-amz-write-offset-bytes");
 
   /// The classes with immediate access. They are stored and reported, but all behave alike.
   private static final Set<String> STORAGE_CLASSES =
@@ -61,7 +60,7 @@ public final class ObjectHeaders {
   public static void rejectUnsupported(S3RequestHead head) {
     for (var name : head.headers().keySet()) {
       for (var prefix : UNSUPPORTED_PREFIXES) {
-        if (name.startsWith(prefix) && !name.equals("x-amz-tagging-directive")) {
+        if (name.startsWith(prefix)) {
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
               "A header you provided implies functionality that is not implemented.",

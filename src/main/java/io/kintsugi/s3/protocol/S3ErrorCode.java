@@ -55,6 +55,8 @@ public enum S3ErrorCode {
       "InvalidBucketAclWithObjectOwnership",
       "A bucket with the ownership BucketOwnerEnforced must have a private ACL."),
   INVALID_BUCKET_NAME(400, "InvalidBucketName", "The specified bucket is not valid."),
+  INVALID_BUCKET_STATE(
+      409, "InvalidBucketState", "The request is not valid for the current state of the bucket."),
   INVALID_DIGEST(400, "InvalidDigest", "The Content-MD5 that you specified is not valid."),
   INVALID_ENCRYPTION_ALGORITHM(
       400,
@@ -78,8 +80,13 @@ public enum S3ErrorCode {
       "The website redirect location must start with 'http://', 'https://' or '/', and have at most"
           + " 2 KiB."),
   INVALID_REQUEST(400, "InvalidRequest", "Invalid request."),
+  INVALID_RETENTION_PERIOD(
+      400,
+      "InvalidRetentionPeriod",
+      "The default retention period must be from 1 day to 100 years."),
   INVALID_STORAGE_CLASS(
       400, "InvalidStorageClass", "The storage class that you specified is not valid."),
+  INVALID_TAG(400, "InvalidTag", "The tag that you provided is not valid."),
   INVALID_URI(400, "InvalidURI", "The specified URI could not be parsed."),
   KEY_IS_FOLDER(409, "KeyIsFolder", "A directory with this name exists on a target origin."),
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),

@@ -143,6 +143,7 @@ public final class S3GatewayException extends RuntimeException {
     return switch (reason) {
       case BUCKET_NOT_EMPTY -> of(S3ErrorCode.BUCKET_NOT_EMPTY);
       case BUCKET -> of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+      case BUCKET_STATE -> of(S3ErrorCode.INVALID_BUCKET_STATE, message);
       case PARENT_IS_FILE -> of(S3ErrorCode.PARENT_IS_FILE, message);
       case KEY_IS_DIRECTORY -> of(S3ErrorCode.KEY_IS_FOLDER, message);
       case null, default -> of(S3ErrorCode.OPERATION_ABORTED);

@@ -1,7 +1,6 @@
 package io.kintsugi.s3.protocol;
 
 import io.kintsugi.core.Pure;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// A parsed S3 operation with its validated parameters.
@@ -139,7 +138,32 @@ public sealed interface S3Operation {
   record GetObjectAttributes(String bucket, String key, @Nullable String versionId)
       implements S3Operation {}
 
-  record GetObjectSetting(String bucket, String key, @Nullable String versionId, Setting setting)
+  record GetBucketTagging(String bucket) implements S3Operation {}
+
+  record PutBucketTagging(String bucket) implements S3Operation {}
+
+  record DeleteBucketTagging(String bucket) implements S3Operation {}
+
+  record GetObjectLockConfiguration(String bucket) implements S3Operation {}
+
+  record PutObjectLockConfiguration(String bucket) implements S3Operation {}
+
+  record GetObjectTagging(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record PutObjectTagging(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record GetObjectRetention(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record PutObjectRetention(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record GetObjectLegalHold(String bucket, String key, @Nullable String versionId)
+      implements S3Operation {}
+
+  record PutObjectLegalHold(String bucket, String key, @Nullable String versionId)
       implements S3Operation {}
 
   record DeleteObjectTagging(String bucket, String key, @Nullable String versionId)
@@ -168,17 +192,11 @@ public sealed interface S3Operation {
   /// or its "not configured" error.
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
-    LEGAL_HOLD("legal-hold", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
     LOGGING("logging", "BucketLoggingStatus", null),
     NOTIFICATION("notification", "NotificationConfiguration", null),
-    OBJECT_LOCK("object-lock", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK),
     REPLICATION("replication", null, S3ErrorCode.NO_SUCH_REPLICATION),
     REQUEST_PAYMENT("requestPayment", "RequestPaymentConfiguration", null),
-    RETENTION("retention", null, S3ErrorCode.NO_SUCH_OBJECT_LOCK_OF_OBJECT),
-    TAGGING("tagging", null, S3ErrorCode.NO_SUCH_TAG_SET),
     WEBSITE("website", null, S3ErrorCode.NO_SUCH_WEBSITE);
-
-    static final List<Setting> OBJECT_SETTINGS = List.of(TAGGING, LEGAL_HOLD, RETENTION);
 
     private final String param;
     private final @Nullable String rootElement;

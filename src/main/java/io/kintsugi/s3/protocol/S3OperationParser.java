@@ -1,7 +1,6 @@
 package io.kintsugi.s3.protocol;
 
 import io.kintsugi.core.Pure;
-import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -57,6 +56,9 @@ public final class S3OperationParser {
           "website",
           "append");
 
+  private static final Set<String> VERSION_STATE_RESOURCES =
+      Set.of("tagging", "retention", "legal-hold");
+
   private S3OperationParser() {}
 
   /// Determines the S3 operation of a request.
@@ -101,6 +103,16 @@ public final class S3OperationParser {
         case "GET" -> new S3Operation.GetBucketEncryption(bucket);
         case "PUT" -> new S3Operation.PutBucketEncryption(bucket);
         case "DELETE" -> new S3Operation.DeleteBucketEncryption(bucket);
+        default -> throw notImplemented(subResource);
+      };
+    }
+    if ("tagging".equals(subResource) || "object-lock".equals(subResource)) {
+      return switch (head.method() + " " + subResource) {
+        case "GET tagging" -> new S3Operation.GetBucketTagging(bucket);
+        case "PUT tagging" -> new S3Operation.PutBucketTagging(bucket);
+        case "DELETE tagging" -> new S3Operation.DeleteBucketTagging(bucket);
+        case "GET object-lock" -> new S3Operation.GetObjectLockConfiguration(bucket);
+        case "PUT object-lock" -> new S3Operation.PutObjectLockConfiguration(bucket);
         default -> throw notImplemented(subResource);
       };
     }
@@ -164,9 +176,7 @@ public final class S3OperationParser {
               parseListOptions(head, "max-uploads"),
               emptyToNull(head.param("key-marker")),
               emptyToNull(head.param("upload-id-marker")));
-      default ->
-          new S3Operation.GetBucketSetting(
-              bucket, parseSetting(subResource, List.of(S3Operation.Setting.values())));
+      default -> new S3Operation.GetBucketSetting(bucket, parseSetting(subResource));
     };
   }
 
@@ -185,12 +195,30 @@ public final class S3OperationParser {
 
   private static S3Operation parseObjectOperation(S3RequestHead head, String bucket, String key) {
     var subResource = findSubResource(head);
+    if (subResource != null && VERSION_STATE_RESOURCES.contains(subResource)) {
+      return parseVersionState(head, bucket, key, subResource);
+    }
     return switch (head.method()) {
       case "GET", "HEAD" -> parseObjectGet(head, bucket, key, subResource);
       case "PUT" -> parseObjectPut(head, bucket, key, subResource);
       case "POST" -> parseObjectPost(head, bucket, key, subResource);
       case "DELETE" -> parseObjectDelete(head, bucket, key, subResource);
       default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
+    };
+  }
+
+  private static S3Operation parseVersionState(
+      S3RequestHead head, String bucket, String key, String subResource) {
+    var version = parseVersionId(head);
+    return switch (head.method() + " " + subResource) {
+      case "DELETE tagging" -> new S3Operation.DeleteObjectTagging(bucket, key, version);
+      case "GET tagging" -> new S3Operation.GetObjectTagging(bucket, key, version);
+      case "PUT tagging" -> new S3Operation.PutObjectTagging(bucket, key, version);
+      case "GET retention" -> new S3Operation.GetObjectRetention(bucket, key, version);
+      case "PUT retention" -> new S3Operation.PutObjectRetention(bucket, key, version);
+      case "GET legal-hold" -> new S3Operation.GetObjectLegalHold(bucket, key, version);
+      case "PUT legal-hold" -> new S3Operation.PutObjectLegalHold(bucket, key, version);
+      default -> throw notImplemented(subResource);
     };
   }
 
@@ -216,9 +244,7 @@ public final class S3OperationParser {
               urlEncoded(head));
       case "acl" -> new S3Operation.GetObjectAcl(bucket, key, version);
       case "attributes" -> new S3Operation.GetObjectAttributes(bucket, key, version);
-      default ->
-          new S3Operation.GetObjectSetting(
-              bucket, key, version, parseSetting(subResource, S3Operation.Setting.OBJECT_SETTINGS));
+      default -> throw notImplemented(subResource);
     };
   }
 
@@ -262,7 +288,6 @@ public final class S3OperationParser {
     return switch (subResource) {
       case null -> new S3Operation.DeleteObject(bucket, key, parseVersionId(head));
       case "uploadId" -> new S3Operation.AbortUpload(bucket, key, parseUploadId(head));
-      case "tagging" -> new S3Operation.DeleteObjectTagging(bucket, key, parseVersionId(head));
       default -> throw notImplemented(subResource);
     };
   }
@@ -300,8 +325,8 @@ public final class S3OperationParser {
             "The sub-resource " + subResource + " is not implemented.");
   }
 
-  private static S3Operation.Setting parseSetting(String param, List<S3Operation.Setting> known) {
-    for (var setting : known) {
+  private static S3Operation.Setting parseSetting(String param) {
+    for (var setting : S3Operation.Setting.values()) {
       if (setting.param().equals(param)) {
         return setting;
       }

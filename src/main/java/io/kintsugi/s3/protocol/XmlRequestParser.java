@@ -54,7 +54,7 @@ public final class XmlRequestParser {
       return null;
     }
     var root = new RootElement("CreateBucketConfiguration", document);
-    for (var element : List.of("Location", "Bucket", "Tags")) {
+    for (var element : List.of("Location", "Bucket")) {
       if (root.children(element).stream().anyMatch(leaves -> !leaves.isEmpty())) {
         throw S3GatewayException.of(
             S3ErrorCode.NOT_IMPLEMENTED,

@@ -37,7 +37,8 @@ class CommitDecisionTest {
   private static final String SESSION = "00000000000000a1";
   private static final VersionRef HEAD =
       new VersionRef(new UUID(1, 2), "e1", true, 0, Instant.EPOCH);
-  private static final LockedBucket BUCKET = new LockedBucket(7, VersioningMode.NEVER);
+  private static final LockedBucket BUCKET =
+      new LockedBucket(7, VersioningMode.NEVER, null, Instant.EPOCH);
 
   private static String id(long counter) {
     return SESSION + "%016x".formatted(counter);
@@ -149,7 +150,7 @@ class CommitDecisionTest {
 
   @Test
   void preconditionsTreatDeleteMarkerAsAbsent() {
-    var enabled = new LockedBucket(7, VersioningMode.ENABLED);
+    var enabled = new LockedBucket(7, VersioningMode.ENABLED, null, Instant.EPOCH);
     var marker = new VersionRef(new UUID(4, 4), null, false, 0, Instant.EPOCH);
     var state = new LockedState(null, 0L, enabled, marker, null);
     assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))

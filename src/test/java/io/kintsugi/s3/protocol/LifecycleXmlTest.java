@@ -4,9 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -18,6 +21,31 @@ class LifecycleXmlTest {
     var rules =
         List.of(
             new RetentionRule("a", true, " a&b/", day, 2 * day, 3, false, 4 * day),
+            new RetentionRule("plain", true, "p", day, null, 0, false, null, null, null, true),
+            new RetentionRule(
+                "tag",
+                true,
+                "",
+                day,
+                null,
+                0,
+                false,
+                null,
+                new RetentionFilter(Map.of("k", ""), null, null),
+                null,
+                false),
+            new RetentionRule(
+                "and",
+                true,
+                "p",
+                null,
+                null,
+                0,
+                false,
+                null,
+                new RetentionFilter(Map.of("k", "v", "l", "w"), 0L, 9L),
+                Instant.EPOCH,
+                false),
             new RetentionRule("b", false, "", null, null, 0, true, null));
     assertThat(LifecycleXml.parse(LifecycleXml.write(rules).toString().getBytes(UTF_8)))
         .isEqualTo(rules);
@@ -25,10 +53,14 @@ class LifecycleXmlTest {
 
   @ParameterizedTest
   @CsvSource({
-    "<Filter><Tag/></Filter>, Tag is not implemented",
-    "<Filter><And><Prefix/><ObjectSizeLessThan/></And></Filter>, ObjectSizeLessThan is not",
+    "<Filter><Tag/></Filter>, A Tag needs a Key",
+    "<Filter><And><Prefix/><ObjectSizeLessThan/></And></Filter>, must be a number of bytes",
     "<Filter/><Transition/>, Transition is not implemented",
-    "<Filter/><Expiration><Date/></Expiration>, Date is not implemented",
+    "<Filter/><Expiration><Date>2030-01-01T01:00:00Z</Date></Expiration>, midnight UTC",
+    "<Filter/><Expiration><Days>1</Days><Date/></Expiration>, either Days or a Date",
+    "<Filter><And><Owner/></And></Filter>, Owner is not implemented",
+    "<Filter><And><Prefix/><Prefix/></And></Filter>, must not be repeated",
+    "<Filter><Prefix/><Tag/></Filter>, only one element",
     "<Filter/><Expiration><Days>0</Days></Expiration>, Days must be a positive integer",
     "<Filter>logs/</Filter>, must not contain text",
     "<Prefix>a</Prefix><Prefix/>, must not be repeated",

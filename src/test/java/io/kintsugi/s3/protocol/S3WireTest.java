@@ -287,11 +287,13 @@ class S3WireTest {
 
   @Test
   void rejectsUnsupportedFeatureHeaders() throws IOException {
-    for (var header :
-        new String[] {"x-amz-write-offset-bytes", "x-amz-tagging", "x-amz-object-lock-mode"}) {
-      assertThat(put("refused", UNSIGNED, Map.of("Content-Length", "1", header, "AES256"), "x"))
-          .isEqualTo("501 NotImplemented");
-    }
+    assertThat(
+            put(
+                "refused",
+                UNSIGNED,
+                Map.of("Content-Length", "1", "x-amz-write-offset-bytes", "0"),
+                "x"))
+        .isEqualTo("501 NotImplemented");
     assertThat(exists("refused")).isFalse();
   }
 

@@ -51,10 +51,11 @@ const otherRules = (policy, rule) => policy.rules.filter((other) => other !== ru
 
 const RuleDialog = ({ path, policy, rule = { enabled: true } }) => html`
   <${ChangeDialog} title=${rule.id ? `Rule ${rule.id}` : 'Add a rule'} path=${path} policy=${policy}
-    toChange=${(values) => ({ rules: [...otherRules(policy, rule), { prefix: '', ...values }] })}>
+    toChange=${(values) => ({ rules: [...otherRules(policy, rule), { prefix: '', filter: rule.filter, ...values }] })}>
     <${Field} half name="id" label="Name" required value=${rule.id} />
     <${Field} half name="prefix" label="Key prefix" value=${rule.prefix} placeholder="Every key" />
     ${AGES.map(([name, label]) => html`<${Field} half name=${name} label="${label} expire after" value=${rule[name]} placeholder="Never; for example 30d" />`)}
+    <${Field} half name="expire_at" label="Or objects expire from" value=${rule.expire_at} placeholder="For example 2030-01-01T00:00:00Z" />
     <${Field} half name="keep_noncurrent" label="Noncurrent versions to keep" type="number" min="0" max="100" value=${rule.keep_noncurrent} placeholder="0" />
     <${Field} name="remove_delete_markers" label="Remove delete markers that hide nothing" type="checkbox" value=${rule.remove_delete_markers} />
     <${Field} name="enabled" label="Enabled" type="checkbox" value=${rule.enabled} />
@@ -76,6 +77,10 @@ function describeRule(rule) {
     ...AGES.filter(([name]) => rule[name]).map(([name, label]) => `${label} after ${rule[name]}`),
     rule.keep_noncurrent > 0 && `Keeps ${format.plural(rule.keep_noncurrent, 'noncurrent version')}`,
     rule.remove_delete_markers && 'Delete markers',
+    rule.expire_at && `Objects from ${rule.expire_at}`,
+    ...Object.entries(rule.filter?.tags ?? {}).map(([key, value]) => `Only with the tag ${key}=${value}`),
+    rule.filter?.larger_than !== undefined && `Only above ${format.bytes(rule.filter.larger_than)}`,
+    rule.filter?.smaller_than !== undefined && `Only below ${format.bytes(rule.filter.smaller_than)}`,
   ].filter(Boolean).map((line) => html`<div>${line}</div>`);
 }
 

@@ -1,0 +1,111 @@
+package io.kintsugi.s3.bucket;
+
+import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.common.BucketDocumentEpoch;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.testing.TestBusClient;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class BucketDocumentCacheTest {
+  private final Vertx vertx = Vertx.vertx();
+  private final TestBusClient client = TestBusClient.deploy(vertx);
+  private final SimulatedTime time = new SimulatedTime(client.env());
+  private final BucketDocumentEpoch epoch = new BucketDocumentEpoch();
+  private final AtomicInteger loads = new AtomicInteger();
+  private volatile Future<StoredBucketDocuments> stored = policy("first");
+  private final BucketDocumentCache cache =
+      client.create(() -> {
+        time.bus()
+            .handle(
+                CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+                _ -> {
+                  loads.incrementAndGet();
+                  return stored;
+                });
+        return new BucketDocumentCache(time, epoch);
+      });
+
+  @AfterEach
+  void stop() {
+    vertx.close().await();
+  }
+
+  private static Future<StoredBucketDocuments> policy(String text) {
+    return Future.succeededFuture(new StoredBucketDocuments(Map.of(POLICY, text)));
+  }
+
+  private BucketDocuments get() {
+    return client.runOnContext(() -> cache.get("bucket"));
+  }
+
+  @Test
+  void requestsShareOneLoadAndOneParsedForm() {
+    client.runOnContext(() -> Future.all(cache.get("bucket"), cache.get("bucket")));
+    var parsed = get().parsed(POLICY, StringBuilder.class, StringBuilder::new);
+    assertThat(loads).hasValue(1);
+
+    time.advance(CatalogAttributeContract.DOCUMENT_TTL);
+    assertThat(get().parsed(POLICY, StringBuilder.class, StringBuilder::new)).isSameAs(parsed);
+    assertThat(loads).hasValue(2);
+  }
+
+  @Test
+  void changeIsSeenAfterItsEventOrOnceTheEntryExpires() {
+    assertThat(get().text(POLICY)).isEqualTo("first");
+    stored = policy("event lost");
+    assertThat(get().text(POLICY)).isEqualTo("first");
+    time.advance(CatalogAttributeContract.DOCUMENT_TTL);
+    assertThat(get().text(POLICY)).isEqualTo("event lost");
+
+    stored = policy("announced");
+    time.bus()
+        .publish(
+            CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+            new CatalogAttributeContract.BucketDocumentsChanged("bucket"));
+    await().until(() -> "announced".equals(get().text(POLICY)));
+  }
+
+  @Test
+  void loadThatBeganBeforeALocalChangeIsNotReused() {
+    Promise<StoredBucketDocuments> slow = Promise.promise();
+    stored = slow.future();
+    var early = client.create(() -> cache.get("bucket"));
+    await().until(() -> loads.get() == 1);
+    stored = policy("changed");
+    epoch.advance();
+    assertThat(get().text(POLICY)).isEqualTo("changed");
+
+    slow.handle(policy("first"));
+    early.await();
+    assertThat(get().text(POLICY)).isEqualTo("changed");
+  }
+
+  @Test
+  void failedLoadFailsClosedAndIsNotCached() {
+    get();
+    time.advance(CatalogAttributeContract.DOCUMENT_TTL);
+    stored = Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "catalog is down"));
+    var unavailable = get();
+    assertThat(unavailable.isAvailable()).isFalse();
+    assertThatThrownBy(() -> unavailable.text(POLICY)).hasMessageContaining("catalog is down");
+
+    stored = Future.failedFuture(KintsugiException.of(FailureCode.NOT_FOUND, "no such bucket"));
+    assertThat(get().exists()).isFalse();
+    stored = policy("created");
+    assertThat(get().text(POLICY)).isEqualTo("created");
+  }
+}
