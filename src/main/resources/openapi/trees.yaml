@@ -546,6 +546,10 @@ components:
         next:
           type: [string, "null"]
           description: The after value for the next page; null on the last page
+        skipped:
+          type: array
+          items: {type: string}
+          description: Special files and symbolic links that are not served
         complete: {type: boolean, description: Whether every origin responded}
         unreachable_origins:
           type: array
@@ -561,7 +565,7 @@ components:
           format: date-time
           description: >-
             For a page served from the cache, when its oldest entry was observed; otherwise null
-      required: [files, common_prefixes, next, complete, unreachable_origins, as_of]
+      required: [files, common_prefixes, next, skipped, complete, unreachable_origins, as_of]
       additionalProperties: false
 
     TreeFileStored:

@@ -16,6 +16,7 @@ import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.CatalogRollbackDetector.CommittedVersion;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
+import io.kintsugi.catalog.federation.TreeObjectRepository;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.federation.TreeVerificationRepository;
 import io.kintsugi.catalog.federation.WriteIntentRepository;
@@ -81,6 +82,7 @@ import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.retention.RetentionContract;
@@ -384,6 +386,11 @@ public final class CatalogVerticle extends VerticleBase {
     dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, files::saveRoot);
     dispatcher.handle(
         CatalogLeaseContract.CHECK_LEASE_EPOCH, request -> LeaseRepository.checkEpoch(db, request));
+    var treeObjects = new TreeObjectRepository(db);
+    fenceChecked.handle(CatalogTreeObjectContract.FIND_TREE_OBJECTS, treeObjects::find);
+    dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(CatalogTreeObjectContract.SAVE_TREE_OBJECT, treeObjects::save);
     var intents = new WriteIntentRepository(db);
     fenceChecked.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, intents::open);
     fenceChecked.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, intents::find);

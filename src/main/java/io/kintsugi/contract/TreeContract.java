@@ -8,6 +8,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -141,17 +142,20 @@ public final class TreeContract {
   /// @param complete whether every origin responded
   /// @param asOf for a page served from the cache, when its oldest entry was observed; otherwise
   ///   null
+  /// @param skipped paths in the page's range that are special files or links that are not followed
   public record EntryPage(
       List<Entry> entries,
       List<String> commonPrefixes,
       @Nullable String next,
       boolean complete,
       List<UnreachableOrigin> unreachable,
-      @Nullable Instant asOf) {
+      @Nullable Instant asOf,
+      List<String> skipped) {
     public EntryPage {
       entries = List.copyOf(entries);
       commonPrefixes = List.copyOf(commonPrefixes);
       unreachable = List.copyOf(unreachable);
+      skipped = List.copyOf(skipped);
     }
 
     public EntryPage(
@@ -160,28 +164,40 @@ public final class TreeContract {
         @Nullable String next,
         boolean complete,
         List<UnreachableOrigin> unreachable) {
-      this(entries, commonPrefixes, next, complete, unreachable, null);
+      this(entries, commonPrefixes, next, complete, unreachable, null, List.of());
     }
   }
 
   /// An origin that could not serve a request.
   public record UnreachableOrigin(String originId, String reason) {}
 
-  /// A key and all replicas found for it.
+  /// A key and all replicas found for it. A key that ends in `/` is a directory marker.
   ///
   /// @param fingerprint the fingerprint of the primary replica, which defines the key's content
-  /// @param etag unquoted; changes with the content, and once more when the content is first hashed
+  /// @param etag unquoted; changes only with the content or its modification time
   /// @param originId the origin of the primary replica
   /// @param conflictOf the original key if this entry is a conflict alias, otherwise null
+  /// @param info the metadata that a client stored for this content, or null
   public record Entry(
       String key,
       Fingerprint fingerprint,
       String etag,
       String originId,
       @Nullable String conflictOf,
-      List<Copy> copies) {
+      List<Copy> copies,
+      @Nullable ObjectInfo info) {
     public Entry {
       copies = List.copyOf(copies);
+    }
+
+    public Entry(
+        String key,
+        Fingerprint fingerprint,
+        String etag,
+        String originId,
+        @Nullable String conflictOf,
+        List<Copy> copies) {
+      this(key, fingerprint, etag, originId, conflictOf, copies, null);
     }
   }
 

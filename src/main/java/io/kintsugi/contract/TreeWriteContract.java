@@ -4,6 +4,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
@@ -28,6 +29,11 @@ public final class TreeWriteContract {
       new RpcMethod<>("federation.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000)
           .singleton();
 
+  /// Replaces the metadata of a file, which keeps its content, ETag and modification time.
+  public static final RpcMethod<UpdateEntry, Entry> UPDATE_ENTRY =
+      new RpcMethod<>("federation.call.update-entry.v1", UpdateEntry.class, Entry.class, 60_000)
+          .singleton();
+
   /// Deletes keys. Each key succeeds or fails independently; deleting an absent key succeeds.
   public static final RpcMethod<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
       new RpcMethod<>(
@@ -46,11 +52,28 @@ public final class TreeWriteContract {
   /// Event: a key changed.
   public record EntryChanged(String bucket, String key, EntryChange change) {}
 
-  /// Request to write a file.
+  /// Request to write a file, or to create a directory marker if the key ends in `/`.
   ///
   /// @param sizeBytes the exact length of the body
+  /// @param info the metadata to store, or null. If its ETag is empty, the body's MD5 is used.
   public record PutEntry(
-      String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {}
+      String bucket,
+      String key,
+      long sizeBytes,
+      WritePrecondition condition,
+      @Nullable ObjectInfo info,
+      StreamOffer body) {
+    public PutEntry(
+        String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {
+      this(bucket, key, sizeBytes, condition, null, body);
+    }
+  }
+
+  /// Request to replace the content type, headers and user metadata of a file.
+  ///
+  /// @param etag of the content that the metadata describes; fails with CONFLICT if it was replaced
+  public record UpdateEntry(
+      String bucket, String key, String etag, WritePrecondition condition, ObjectInfo info) {}
 
   /// The result of a successful write.
   ///

@@ -47,6 +47,11 @@ public final class DirectoryWalker {
     }
   }
 
+  /// Reads one page of a directory, like [StorageDriver#list(String, String, int)].
+  public interface PageReader {
+    StorageDriver.Page list(String directory, String after, int limit) throws DriverException;
+  }
+
   /// The listing state of one directory on the current path.
   private static final class Level {
     /// Ends in `/`; empty for the root.
@@ -77,6 +82,7 @@ public final class DirectoryWalker {
   }
 
   private final StorageDriver driver;
+  private final PageReader pages;
   private final int pageEntries;
   private final Deque<Level> levels = new ArrayDeque<>();
   private final String startPrefix;
@@ -87,26 +93,33 @@ public final class DirectoryWalker {
   /// @param directory the directory to walk; `""` for the root
   /// @param after the last [WalkEntry#cursor] of an earlier walk; `""` to start at the beginning
   public DirectoryWalker(StorageDriver driver, String directory, String after) {
-    this(driver, directory, after, PAGE_ENTRIES, false);
+    this(driver, directory, after, PAGE_ENTRIES);
   }
 
   public DirectoryWalker(StorageDriver driver, String directory, String after, int pageEntries) {
-    this(driver, directory, after, pageEntries, false);
+    this(driver, driver::list, directory, after, pageEntries, false);
   }
 
   /// Creates a walker that reports unreadable subdirectories and continues instead of failing.
   public static DirectoryWalker skippingUnreadable(
       StorageDriver driver, String directory, String after) {
-    return new DirectoryWalker(driver, directory, after, PAGE_ENTRIES, true);
+    return skippingUnreadable(driver, driver::list, directory, after);
+  }
+
+  public static DirectoryWalker skippingUnreadable(
+      StorageDriver driver, PageReader pages, String directory, String after) {
+    return new DirectoryWalker(driver, pages, directory, after, PAGE_ENTRIES, true);
   }
 
   private DirectoryWalker(
       StorageDriver driver,
+      PageReader pages,
       String directory,
       String after,
       int pageEntries,
       boolean skipUnreadable) {
     this.driver = driver;
+    this.pages = pages;
     this.pageEntries = pageEntries;
     this.skipUnreadable = skipUnreadable;
     startPrefix = directory.isEmpty() ? "" : directory + "/";
@@ -186,7 +199,7 @@ public final class DirectoryWalker {
   private boolean fetchPage(Level level) throws DriverException {
     while (level.page.isEmpty() && level.nextCursor != null) {
       try {
-        var page = driver.list(level.directory(), level.nextCursor, pageEntries);
+        var page = pages.list(level.directory(), level.nextCursor, pageEntries);
         level.page.addAll(page.entries());
         level.nextCursor = page.next();
       } catch (DriverException e) {

@@ -1,6 +1,7 @@
 package io.kintsugi.driver;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.driver.support.ListingPageBuilder;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -63,6 +64,18 @@ public interface StorageDriver extends AutoCloseable {
     public Page {
       entries = List.copyOf(entries);
     }
+  }
+
+  /// A sorted range of a directory that is held in memory, so that its pages need no further scan.
+  /// Thread-safe.
+  interface Listing {
+    int size();
+
+    /// Returns the key after which the directory continues, or null if the range reaches its end.
+    @Nullable String end();
+
+    /// Like [StorageDriver#list(String, String, int)], within the range.
+    Page page(String after, int limit) throws DriverException;
   }
 
   /// An event from a watched directory. Paths are relative to the backend root.
@@ -129,6 +142,21 @@ public interface StorageDriver extends AutoCloseable {
   ///
   /// @param after the [Entry#key] to start after; `""` for the first page
   Page list(String directory, String after, int limit) throws DriverException;
+
+  /// Reads up to `limit` entries of a directory in one scan, for paging through them later.
+  default Listing readListing(String directory, String after, int limit) throws DriverException {
+    var page = list(directory, after, limit);
+    var builder =
+        new ListingPageBuilder<Entry>(after, limit, entry -> entry.kind() == Kind.DIRECTORY);
+    page.entries().forEach(entry -> builder.add(entry, entry.name()));
+    return builder.toListing(entry -> entry, page.next());
+  }
+
+  /// Returns the target of a symbolic link, or null if the entry is not a link that the backend can
+  /// read. An absolute target below the root is returned relative to the link's directory.
+  default @Nullable String readLink(String name) throws DriverException {
+    return null;
+  }
 
   /// Creates a directory whose parent exists. Idempotent.
   void createDirectory(String directory) throws DriverException;

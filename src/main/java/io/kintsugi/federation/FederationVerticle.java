@@ -23,7 +23,9 @@ import io.kintsugi.federation.maintenance.TreeVerifier;
 import io.kintsugi.federation.read.BlockChecksumLoader;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
+import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
+import io.kintsugi.federation.write.TreeDirectoryWriter;
 import io.kintsugi.federation.write.TreeFileDeleter;
 import io.kintsugi.federation.write.TreeFileWriter;
 import io.kintsugi.federation.write.TreeWriteMetrics;
@@ -109,7 +111,13 @@ public final class FederationVerticle extends VerticleBase {
               var keyQueue = new KeyedSerialExecutor();
               var synchronizer =
                   new ReplicaSynchronizer(
-                      term, registry, locator, replicaVerifier, syncClient, keyQueue);
+                      term,
+                      registry,
+                      locator,
+                      replicaVerifier,
+                      syncClient,
+                      new WriteIntentClient(term),
+                      keyQueue);
               var verifier =
                   new TreeVerifier(term, registry, origins, replicaVerifier, metadataLoader);
               var healer =
@@ -155,7 +163,8 @@ public final class FederationVerticle extends VerticleBase {
     var intents = new WriteIntentClient(env);
     var metrics = new TreeWriteMetrics(env);
     var writer = new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics);
-    var deleter = new TreeFileDeleter(env, locator, intents, keyQueue, metrics);
+    var directories = new TreeDirectoryWriter(env, origins, locator, intents, keyQueue);
+    var deleter = new TreeFileDeleter(env, locator, intents, keyQueue, directories, metrics);
     var bus = env.bus();
     // Invalidate on failure too, because a failed change may have been partly applied.
     bus.handle(
@@ -163,8 +172,14 @@ public final class FederationVerticle extends VerticleBase {
         request ->
             registry
                 .find(request.bucket())
-                .compose(tree -> writer.put(tree, request))
+                .compose(tree ->
+                    TreePathMapper.isDirectoryKey(request.key())
+                        ? directories.put(tree, request)
+                        : writer.put(tree, request))
                 .onComplete(_ -> metadataCache.invalidateKey(request.bucket(), request.key())));
+    bus.handle(
+        TreeWriteContract.UPDATE_ENTRY,
+        request -> registry.find(request.bucket()).compose(tree -> writer.update(tree, request)));
     bus.handle(
         TreeWriteContract.DELETE_ENTRIES,
         request ->
@@ -182,6 +197,8 @@ public final class FederationVerticle extends VerticleBase {
             registry
                 .find(request.tree())
                 .compose(_ -> bus.request(CatalogWriteIntentContract.LIST_WRITE_INTENTS, request)));
-    new WriteIntentReplayer(env, registry, origins, locator, intents, keyQueue, metrics).start();
+    new WriteIntentReplayer(
+            env, registry, origins, locator, intents, keyQueue, directories, metrics)
+        .start();
   }
 }

@@ -83,13 +83,13 @@ class CatalogWriteIntentIT {
   private static OpenWriteIntent request(
       int n, IntentKind kind, boolean open, PendingReplica... replicas) {
     return new OpenWriteIntent(
-        id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now", 1);
+        id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now", 1, null);
   }
 
   private void retain(WriteIntent intent, PendingReplica... pending) {
     catalog.call(
         CatalogWriteIntentContract.RETAIN_WRITE_INTENT,
-        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(pending), List.of(), 0));
+        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(pending), List.of(), List.of(), 0));
   }
 
   private List<WriteIntent> findIntents() {
@@ -137,7 +137,7 @@ class CatalogWriteIntentIT {
     assertThat(claim("box")).as("already claimed").isEmpty();
     catalog.call(
         CatalogWriteIntentContract.COMPLETE_WRITE_INTENT,
-        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(), List.of(), 0));
+        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(), List.of(), List.of(), 0));
     assertThat(findIntents()).isEmpty();
     assertThat(treesWithIntents()).isEmpty();
   }
@@ -184,6 +184,7 @@ class CatalogWriteIntentIT {
             "k",
             List.of(),
             List.of(new SaveFileRecord("nas", "a/k", OLD_FINGERPRINT, CHECKSUM)),
+            List.of(),
             0));
     assertThat(
             catalog

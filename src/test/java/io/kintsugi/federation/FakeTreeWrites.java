@@ -2,12 +2,16 @@ package io.kintsugi.federation;
 
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
@@ -54,6 +58,8 @@ final class FakeTreeWrites {
   volatile @Nullable KintsugiException catalogFailure;
 
   private final Map<String, PendingFile> stagedFiles = new ConcurrentHashMap<>();
+  private final Map<String, ObjectInfo> pendingInfos = new ConcurrentHashMap<>();
+  private final Map<String, TreeObject> objects = new ConcurrentHashMap<>();
   private final RuntimeEnvironment env;
   private final FakeFileOrigins files;
   private long ticks = 100;
@@ -92,6 +98,18 @@ final class FakeTreeWrites {
                   .toList();
           return Future.succeededFuture(new WriteIntentList(claim(due)));
         });
+    bus.handle(
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+        request ->
+            Future.succeededFuture(
+                new TreeObjects(
+                    request.keys().stream().map(objects::get).filter(Objects::nonNull).toList())));
+    bus.handle(
+        CatalogTreeObjectContract.SAVE_TREE_OBJECT,
+        request -> {
+          objects.compute(request.key(), (_, _) -> request.object());
+          return Future.succeededFuture(new EmptyResponse());
+        });
     bus.handle(CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, this::recordProgress);
     bus.handle(CatalogWriteIntentContract.RETAIN_WRITE_INTENT, this::recordProgress);
     bus.handle(
@@ -126,6 +144,7 @@ final class FakeTreeWrites {
             request.pendingReplicas(),
             List.of(),
             null);
+    pendingInfos.compute(request.id(), (_, _) -> request.info());
     intents.put(request.key(), intent);
     return intent;
   }
@@ -133,6 +152,12 @@ final class FakeTreeWrites {
   private Future<EmptyResponse> recordProgress(UpdateWriteIntent request) {
     var intent = intents.get(request.key());
     if (intent != null && intent.id().equals(request.id())) {
+      var info = pendingInfos.remove(intent.id());
+      if (info != null) {
+        objects.put(
+            intent.key(),
+            new TreeObject(intent.key(), info, intent.sha256(), request.publishedTimes(), false));
+      }
       for (var file : request.written()) {
         files.records.put(
             new FileName(file.originId(), file.path()),

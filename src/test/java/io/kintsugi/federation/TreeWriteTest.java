@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
@@ -32,6 +33,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -240,7 +242,8 @@ class TreeWriteTest {
     assertThat(Objects.requireNonNull(files.origin("b").files.get("in/x/film")).bytes())
         .isEqualTo(bytes);
     assertThat(files.origin("c").files).isEmpty();
-    assertThat(stored.entry().etag()).isEqualTo(FakeFileOrigins.sha256(bytes).substring(0, 40));
+    assertThat(stored.entry().etag())
+        .isEqualTo(HexFormat.of().formatHex(Digests.newDigest("MD5").digest(bytes)));
     assertThat(visibleReplicas("x/film")).containsExactly("a chosen", "b same");
     assertThat(writes.intents).isEmpty();
     awaitChange(EntryChange.WRITTEN);
@@ -515,7 +518,7 @@ class TreeWriteTest {
 
   @Test
   void rejectsInvalidKeys() {
-    for (var key : List.of("../x", "a//b", "a/", "/a", "a/./b", "x".repeat(300))) {
+    for (var key : List.of("../x", "a//b", "a//", "/a", "a/./b", "x".repeat(300))) {
       assertFails(FailureCode.INVALID_REQUEST, () -> put(key, "new"), "not a valid file path");
       assertThat(delete(key).existed()).isFalse();
     }

@@ -247,7 +247,8 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
         CrashPoint.TREE_SEALED,
         CrashPoint.TREE_WRITE_RECORDED,
         CrashPoint.TREE_PUBLISHED,
-        CrashPoint.TREE_DELETE_RECORDED);
+        CrashPoint.TREE_DELETE_RECORDED,
+        CrashPoint.TREE_DIRECTORY_CREATED);
   }
 
   /// Delays the crash, because startup also hits some points.

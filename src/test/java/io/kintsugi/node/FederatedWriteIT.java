@@ -188,7 +188,7 @@ class FederatedWriteIT {
                     RequestBody.fromString("x")));
     assertS3Error(409, "ParentIsFile", () -> store.put(BUCKET, "note/below", new byte[1]));
     assertS3Error(409, "KeyIsFolder", () -> store.put(BUCKET, "films", new byte[1]));
-    assertS3Error(400, "InvalidArgument", () -> store.put(BUCKET, "folder/", new byte[0]));
+    assertS3Error(400, "InvalidArgument", () -> store.put(BUCKET, "folder/", new byte[1]));
     assertS3Error(400, "InvalidArgument", () -> store.put(BUCKET, "a//b", new byte[1]));
     await("temporary files deleted")
         .atMost(TIMEOUT)

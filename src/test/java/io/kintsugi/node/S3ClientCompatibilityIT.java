@@ -13,31 +13,52 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.BucketAlreadyOwnedByYouException;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Tests put, get, list, copy and delete with aws, rclone, restic, curl and the AWS SDK (F6).
+/// Tests put, get, list, copy and delete with real clients on regular buckets and on writable trees
+/// (F6).
 @ExtendWith(NodeLogs.class)
 class S3ClientCompatibilityIT {
   private static final int LARGE_BYTES = 20_000_000;
   private static final int PART_BYTES = 5 * 1024 * 1024;
 
   @TempDir private static Path data;
+  @TempDir private static Path files;
   private static RunningNode node;
 
   @TempDir private Path workDir;
+  private boolean defaultSettings;
 
   @BeforeAll
-  static void startNode() {
+  static void startNode() throws Exception {
     node = RunningNode.start(data);
+    BucketKind.registerFileOrigins(node, files);
+  }
+
+  /// Slow clients run on trees only with `-Dkintsugi.long=true`.
+  static List<BucketKind> kindsForSlowClients() {
+    return Boolean.getBoolean("kintsugi.long")
+        ? List.of(BucketKind.values())
+        : List.of(BucketKind.REGULAR);
+  }
+
+  /// Returns a name for the client to create, which for a tree exists already.
+  private static String bucketName(BucketKind kind, String prefix) throws Exception {
+    return kind == BucketKind.TREE ? kind.create(node, files, prefix) : prefix;
   }
 
   @AfterAll
@@ -66,7 +87,8 @@ class S3ClientCompatibilityIT {
   }
 
   private ExternalS3Clients clients() {
-    return new ExternalS3Clients(node, workDir);
+    var clients = new ExternalS3Clients(node, workDir);
+    return defaultSettings ? clients.withDefaultAwsSettings() : clients;
   }
 
   private String aws(String... args) throws Exception {
@@ -75,32 +97,39 @@ class S3ClientCompatibilityIT {
     return clients().aws(command.toArray(String[]::new));
   }
 
-  @Test
-  void awsCliCopiesListsSyncsAndRemoves() throws Exception {
+  @ParameterizedTest
+  @MethodSource("kindsForSlowClients")
+  void awsCliCopiesListsSyncsAndRemoves(BucketKind kind) throws Exception {
+    var bucket = bucketName(kind, "aws-round");
     var tree = createSourceTree();
-    aws("mb", "s3://aws-round");
-    aws("sync", tree.toString(), "s3://aws-round/t");
+    defaultSettings = true;
+    if (kind == BucketKind.REGULAR) {
+      aws("mb", "s3://" + bucket);
+    }
+    aws("sync", tree.toString(), "s3://" + bucket + "/t");
 
-    var listing = aws("ls", "--recursive", "s3://aws-round/");
+    var listing = aws("ls", "--recursive", "s3://" + bucket + "/");
     assertThat(listing)
         .contains("t/large.bin", "t/deep/er/still/small.bin", "t/deep/empty", "Grüße 金継ぎ +&.txt")
         .contains(Integer.toString(LARGE_BYTES));
-    assertThat(aws("ls", "s3://aws-round/t/")).contains("PRE deep/").contains("large.bin");
+    assertThat(aws("ls", "s3://" + bucket + "/t/")).contains("PRE deep/").contains("large.bin");
 
     var restored = workDir.resolve("back");
-    aws("cp", "--recursive", "s3://aws-round/t", restored.toString());
+    aws("cp", "--recursive", "s3://" + bucket + "/t", restored.toString());
     assertSameTree(tree, restored);
 
-    assertThat(aws("sync", tree.toString(), "s3://aws-round/t")).doesNotContain("upload:");
+    assertThat(aws("sync", tree.toString(), "s3://" + bucket + "/t")).doesNotContain("upload:");
 
-    aws("cp", "s3://aws-round/t/large.bin", "s3://aws-round/copy/large.bin");
+    aws("cp", "s3://" + bucket + "/t/large.bin", "s3://" + bucket + "/copy/large.bin");
     var copy = workDir.resolve("copy.bin");
-    aws("cp", "s3://aws-round/copy/large.bin", copy.toString());
+    aws("cp", "s3://" + bucket + "/copy/large.bin", copy.toString());
     assertThat(Files.mismatch(tree.resolve("large.bin"), copy)).isEqualTo(-1);
 
-    aws("rm", "--recursive", "s3://aws-round/");
-    assertThat(aws("ls", "--recursive", "s3://aws-round/").strip()).isEmpty();
-    aws("rb", "s3://aws-round");
+    aws("rm", "--recursive", "s3://" + bucket + "/");
+    assertThat(aws("ls", "--recursive", "s3://" + bucket + "/").strip()).isEmpty();
+    if (kind == BucketKind.REGULAR) {
+      aws("rb", "s3://" + bucket);
+    }
   }
 
   @Test
@@ -124,13 +153,15 @@ class S3ClientCompatibilityIT {
     return clients().rclone(args);
   }
 
-  @Test
-  void rcloneCopiesChecksAndLists() throws Exception {
+  @ParameterizedTest
+  @EnumSource
+  void rcloneCopiesChecksAndLists(BucketKind kind) throws Exception {
+    var bucket = bucketName(kind, "rclone-round");
     var tree = createSourceTree();
-    var remote = "kintsugi:rclone-round/t";
-    rclone("mkdir", "kintsugi:rclone-round");
+    var remote = "kintsugi:" + bucket + "/t";
+    rclone("mkdir", "kintsugi:" + bucket);
     // rclone also creates the bucket before each copy, so repeating it must succeed.
-    rclone("mkdir", "kintsugi:rclone-round");
+    rclone("mkdir", "kintsugi:" + bucket);
     // Lower the threshold so that the large file uses multipart upload.
     rclone("copy", "--s3-upload-cutoff", "5Mi", "--s3-chunk-size", "5Mi", tree.toString(), remote);
     assertThat(rclone("check", "--download", tree.toString(), remote)).contains("0 differences");
@@ -141,104 +172,113 @@ class S3ClientCompatibilityIT {
     var restored = workDir.resolve("back");
     rclone("copy", remote, restored.toString());
     assertSameTree(tree, restored);
-    rclone("purge", "kintsugi:rclone-round");
-    assertThat(rclone("lsd", "kintsugi:")).doesNotContain("rclone-round");
+    assertThat(rclone("copy", "-v", tree.toString(), remote))
+        .as("times are preserved")
+        .doesNotContain("Copied", "Updated");
+    rclone("purge", remote);
+    assertThat(rclone("lsf", "kintsugi:" + bucket)).isBlank();
+    if (kind == BucketKind.REGULAR) {
+      rclone("purge", "kintsugi:" + bucket);
+      assertThat(rclone("lsd", "kintsugi:").lines()).noneMatch(line -> line.endsWith(" " + bucket));
+    }
   }
 
-  @Test
-  void resticBacksUpChecksPrunesAndRestores() throws Exception {
+  @ParameterizedTest
+  @MethodSource("kindsForSlowClients")
+  void resticBacksUpChecksPrunesAndRestores(BucketKind kind) throws Exception {
+    var bucket = bucketName(kind, "backups");
     var tree = createSourceTree();
     var restic = clients();
-    restic.restic("init");
-    restic.restic("backup", tree.toString());
+    restic.resticOn(bucket, "init");
+    restic.resticOn(bucket, "backup", tree.toString());
     Files.delete(tree.resolve("large.bin"));
-    restic.restic("backup", tree.toString());
-    restic.restic("forget", "--keep-last", "1", "--prune");
-    assertThat(restic.restic("check", "--read-data")).contains("no errors were found");
+    restic.resticOn(bucket, "backup", tree.toString());
+    restic.resticOn(bucket, "forget", "--keep-last", "1", "--prune");
+    assertThat(restic.resticOn(bucket, "check", "--read-data")).contains("no errors were found");
     var restored = workDir.resolve("back");
-    restic.restic("restore", "latest", "--target", restored.toString());
+    restic.resticOn(bucket, "restore", "latest", "--target", restored.toString());
     assertSameTree(tree, restored.resolve(tree.toString().substring(1)));
   }
 
-  @Test
-  void awsSdkPerformsObjectOperations() {
+  @ParameterizedTest
+  @EnumSource
+  void awsSdkPerformsObjectOperations(BucketKind kind) throws Exception {
+    var bucket = kind.create(node, files, "sdk-round");
     try (var store = new NodeS3Client(node.s3Url())) {
       var s3 = store.client();
-      store.createBucket("sdk-round");
       var body = NodeS3Client.randomBytes(7, 3_000_000);
       s3.putObject(
           b ->
-              b.bucket("sdk-round")
+              b.bucket(bucket)
                   .key("a/b c+ü")
                   .contentType("image/x-test")
                   .metadata(java.util.Map.of("mine", "yes")),
           RequestBody.fromBytes(body));
-      assertThat(store.get("sdk-round", "a/b c+ü")).isEqualTo(body);
-      var head = s3.headObject(b -> b.bucket("sdk-round").key("a/b c+ü"));
+      assertThat(store.get(bucket, "a/b c+ü")).isEqualTo(body);
+      var head = s3.headObject(b -> b.bucket(bucket).key("a/b c+ü"));
       assertThat(head.contentLength()).isEqualTo(body.length);
       assertThat(head.contentType()).isEqualTo("image/x-test");
       assertThat(head.metadata()).containsEntry("mine", "yes");
 
       var range =
-          s3.getObjectAsBytes(
-              b -> b.bucket("sdk-round").key("a/b c+ü").range("bytes=1500000-1600000"));
+          s3.getObjectAsBytes(b -> b.bucket(bucket).key("a/b c+ü").range("bytes=1500000-1600000"));
       assertThat(range.asByteArray()).isEqualTo(Arrays.copyOfRange(body, 1_500_000, 1_600_001));
 
       s3.copyObject(b ->
-          b.sourceBucket("sdk-round")
+          b.sourceBucket(bucket)
               .sourceKey("a/b c+ü")
-              .destinationBucket("sdk-round")
+              .destinationBucket(bucket)
               .destinationKey("z"));
-      assertThat(store.get("sdk-round", "z")).isEqualTo(body);
+      assertThat(store.get(bucket, "z")).isEqualTo(body);
       for (int i = 0; i < 7; i++) {
-        store.put("sdk-round", "many/" + i, NodeS3Client.randomBytes(i, 10));
+        store.put(bucket, "many/" + i, NodeS3Client.randomBytes(i, 10));
       }
       var keys =
           s3
-              .listObjectsV2Paginator(b -> b.bucket("sdk-round").prefix("many/").maxKeys(3))
+              .listObjectsV2Paginator(b -> b.bucket(bucket).prefix("many/").maxKeys(3))
               .contents()
               .stream()
               .map(object -> object.key())
               .toList();
       assertThat(keys)
           .containsExactly("many/0", "many/1", "many/2", "many/3", "many/4", "many/5", "many/6");
-      s3.deleteObject(b -> b.bucket("sdk-round").key("z"));
-      assertThatThrownBy(() -> store.get("sdk-round", "z")).isInstanceOf(NoSuchKeyException.class);
-      assertThatThrownBy(() -> store.createBucket("sdk-round"))
+      s3.deleteObject(b -> b.bucket(bucket).key("z"));
+      assertThatThrownBy(() -> store.get(bucket, "z")).isInstanceOf(NoSuchKeyException.class);
+      assertThatThrownBy(() -> store.createBucket(bucket))
           .isInstanceOf(BucketAlreadyOwnedByYouException.class);
-      assertThatThrownBy(() -> s3.deleteBucket(b -> b.bucket("sdk-round")))
+      assertThatThrownBy(() -> s3.deleteBucket(b -> b.bucket(bucket)))
           .isInstanceOfSatisfying(
               S3Exception.class,
-              e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo("BucketNotEmpty"));
+              e ->
+                  assertThat(e.awsErrorDetails().errorCode())
+                      .isEqualTo(kind == BucketKind.TREE ? "NotImplemented" : "BucketNotEmpty"));
     }
   }
 
-  @Test
-  void awsSdkPerformsMultipartUpload() {
+  @ParameterizedTest
+  @EnumSource
+  void awsSdkPerformsMultipartUpload(BucketKind kind) throws Exception {
+    var bucket = kind.create(node, files, "sdk-parts");
     try (var store = new NodeS3Client(node.s3Url())) {
       var s3 = store.client();
-      store.createBucket("sdk-parts");
       var body = NodeS3Client.randomBytes(8, 2 * PART_BYTES + 123);
-      var upload = s3.createMultipartUpload(b -> b.bucket("sdk-parts").key("parts")).uploadId();
+      var upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("parts")).uploadId();
       var parts = new ArrayList<CompletedPart>();
       for (int offset = 0; offset < body.length; offset += PART_BYTES) {
         int number = parts.size() + 1;
         var bytes = Arrays.copyOfRange(body, offset, Math.min(body.length, offset + PART_BYTES));
         var etag =
             s3.uploadPart(
-                    b -> b.bucket("sdk-parts").key("parts").uploadId(upload).partNumber(number),
+                    b -> b.bucket(bucket).key("parts").uploadId(upload).partNumber(number),
                     RequestBody.fromBytes(bytes))
                 .eTag();
         parts.add(CompletedPart.builder().partNumber(number).eTag(etag).build());
       }
       var completed =
           s3.completeMultipartUpload(b ->
-              b.bucket("sdk-parts")
-                  .key("parts")
-                  .uploadId(upload)
-                  .multipartUpload(u -> u.parts(parts)));
+              b.bucket(bucket).key("parts").uploadId(upload).multipartUpload(u -> u.parts(parts)));
       assertThat(completed.eTag()).endsWith("-3\"");
-      assertThat(store.get("sdk-parts", "parts")).isEqualTo(body);
+      assertThat(store.get(bucket, "parts")).isEqualTo(body);
     }
   }
 
@@ -317,5 +357,93 @@ class S3ClientCompatibilityIT {
               BodyHandlers.ofString());
       assertThat(unsigned.statusCode()).isEqualTo(403);
     }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void boto3TransfersPresignsAndEmptiesBucket(BucketKind kind) throws Exception {
+    var script =
+        """
+        import boto3, io, os, sys, urllib.request
+        bucket = boto3.resource("s3", endpoint_url=sys.argv[1]).Bucket(sys.argv[2])
+        data, restored = os.urandom(9_000_000), io.BytesIO()
+        bucket.upload_fileobj(io.BytesIO(data), "a/large", {"Metadata": {"color": "gold"}})
+        bucket.copy({"Bucket": bucket.name, "Key": "a/large"}, "b/copy")
+        bucket.download_fileobj("b/copy", restored)
+        assert restored.getvalue() == data
+        bucket.put_object(Key="folder/")
+        bucket.put_object(Key="small", Body=b"hello")
+        url = bucket.meta.client.generate_presigned_url(
+            "get_object", {"Bucket": bucket.name, "Key": "small"})
+        print(bucket.Object("a/large").metadata, urllib.request.urlopen(url).read())
+        print(*(o.key for o in bucket.objects.all()))
+        bucket.object_versions.delete()
+        print(list(bucket.objects.all()))
+        """;
+
+    assertThat(clients().boto3(kind.create(node, files, "boto3"), script).lines())
+        .containsExactly("{'color': 'gold'} b'hello'", "a/large b/copy folder/ small", "[]");
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void s3fsKeepsDirectoriesModesAndTimes(BucketKind kind) throws Exception {
+    var bucket = kind.create(node, files, "s3fs");
+    clients()
+        .s3fs(
+            bucket,
+            """
+            mkdir -p old/sub old/empty
+            echo one > old/sub/a
+            echo two >> old/sub/a
+            mv old/sub/a old/sub/b
+            ln -s sub/b old/link
+            chmod 640 old/sub/b
+            chmod 750 old/sub
+            mv old new
+            touch -d @1600000000 new/sub/b
+            """);
+
+    var output =
+        clients()
+            .s3fs(
+                bucket,
+                "find . | sort | xargs; cat new/link; stat -c %a new/sub; stat -c '%a %Y' new/sub/b; rm -r new");
+
+    assertThat(output.lines())
+        .containsExactly(
+            ". ./new ./new/empty ./new/link ./new/sub ./new/sub/b",
+            "one",
+            "two",
+            "750",
+            "640 1600000000");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      assertThat(store.client().listObjectsV2(b -> b.bucket(bucket).delimiter("/")).keyCount())
+          .isZero();
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  @Tag("long")
+  void minioClientMirrorsMovesAndRemoves(BucketKind kind) throws Exception {
+    var remote = "kintsugi/" + kind.create(node, files, "mc");
+    var tree = createSourceTree();
+    var restored = workDir.resolve("back");
+    var clients = clients();
+
+    clients.mc("mb", "--ignore-existing", remote);
+    clients.mc("mirror", tree.toString(), remote + "/t");
+    assertThat(clients.mc("diff", tree.toString(), remote + "/t")).isBlank();
+    clients.mc("cp", "--recursive", remote + "/t/", remote + "/copy/");
+    clients.mc("mv", remote + "/t/large.bin", remote + "/moved.bin");
+    assertThat(clients.mc("ls", "--recursive", remote))
+        .contains("moved.bin")
+        .doesNotContain("t/large.bin");
+    assertThat(clients.mc("stat", remote + "/moved.bin")).contains("19 MiB");
+    clients.mc("mirror", remote + "/copy", restored.toString());
+    assertSameTree(tree, restored);
+    clients.mc("rm", "--recursive", "--force", "--versions", remote);
+    assertThat(clients.mc("ls", remote)).isBlank();
   }
 }

@@ -306,16 +306,17 @@ class FileOriginTest {
   }
 
   @Test
-  void symbolicLinksAreNeverFollowed() throws Exception {
+  void onlyLinksToFilesBelowTheRootAreFollowed() throws Exception {
     write("a/b", new byte[3]);
     Files.createSymbolicLink(files.resolve("link"), files.resolve("a/b"));
     Files.createSymbolicLink(files.resolve("out"), directory);
     create("nas", files);
-    for (var path : List.of("link", "out/cluster.key", "a", "a/b/c", "../x", "/etc/passwd", "")) {
+    for (var path : List.of("out", "out/cluster.key", "a", "a/b/c", "../x", "/etc/passwd", "")) {
       assertFails(NOT_FOUND, () -> find(path));
     }
-    assertThat(paths(true, "", "", 10)).containsExactly("a/b");
-    assertThat(paths(false, "", "", 10)).containsExactly("a/");
+    assertThat(find("link")).isEqualTo(find("a/b"));
+    assertThat(paths(true, "", "", 10)).containsExactly("a/b", "link");
+    assertThat(paths(false, "", "", 10)).containsExactly("a/", "link");
     assertThat(paths(true, "out", "", 10)).isEmpty();
     assertThat(paths(true, "a/../..", "", 10)).isEmpty();
   }

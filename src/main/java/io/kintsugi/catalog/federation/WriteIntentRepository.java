@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.federation;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.cluster.LeaseRepository;
@@ -9,6 +10,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
@@ -34,6 +36,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Stores writes and deletes in federated buckets that have not reached every origin.
@@ -103,16 +106,18 @@ public final class WriteIntentRepository {
   /// The stored form of an intent's pending replicas.
   ///
   /// @param node the node working on the intent, or null if there is none or it is unknown
+  /// @param object the metadata of an open write, otherwise null
   private record StoredReplicas(
       @JsonProperty("places") List<PendingReplica> replicas,
       @Nullable String node,
-      @JsonProperty("life") @Nullable String processInstanceId) {
+      @JsonProperty("life") @Nullable String processInstanceId,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable TreeObject object) {
     StoredReplicas {
       replicas = List.copyOf(replicas);
     }
 
     static String toJson(List<PendingReplica> replicas) {
-      return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null));
+      return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null));
     }
   }
 
@@ -195,9 +200,47 @@ public final class WriteIntentRepository {
                 request.sizeBytes(),
                 request.open(),
                 JsonCodec.encodeToString(
-                    new StoredReplicas(replicas, request.node(), request.processInstanceId())),
+                    new StoredReplicas(
+                        replicas,
+                        request.node(),
+                        request.processInstanceId(),
+                        pendingObject(request))),
                 existing == null ? null : existing.undoJson()))
         .map(rows -> toIntent(rows.iterator().next()));
+  }
+
+  private static @Nullable TreeObject pendingObject(OpenWriteIntent request) {
+    var info = request.info();
+    if (info == null) {
+      return null;
+    }
+    SqlIds.requireStorableJson("metadata", JsonCodec.encodeToString(info));
+    var replaced =
+        request.pendingReplicas().stream()
+            .map(PendingReplica::fingerprint)
+            .filter(Objects::nonNull)
+            .map(Fingerprint::modified)
+            .toList();
+    return new TreeObject(request.key(), info, request.sha256(), replaced, true);
+  }
+
+  /// Gives the key the metadata of the write that took effect, or removes it after a delete.
+  ///
+  /// @param intent a row with the intent's `kind` and its `object` before this update
+  private static Future<EmptyResponse> saveObject(
+      SqlConnection tx, UpdateWriteIntent request, Row intent) {
+    var json = intent.getString("object");
+    TreeObject object = null;
+    if (json != null) {
+      var pending = JsonCodec.decode(json, TreeObject.class);
+      object =
+          new TreeObject(
+              request.key(), pending.info(), pending.sha256(), request.publishedTimes(), false);
+    } else if (!intent.getString("kind").equals(IntentKind.DELETED.toString())) {
+      return Future.succeededFuture(new EmptyResponse());
+    }
+    return TreeObjectRepository.save(
+        tx, new TreeObjectRepository.TreeObjectSaved(request.tree(), request.key(), object));
   }
 
   /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
@@ -266,7 +309,7 @@ public final class WriteIntentRepository {
         Database.run(
                 tx,
                 "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
-                    + " RETURNING journaled",
+                    + " RETURNING journaled, kind, pending_replicas ->> 'object' AS object",
                 request.tree(),
                 request.key(),
                 SqlIds.uuid(request.id()))
@@ -276,6 +319,7 @@ public final class WriteIntentRepository {
               }
               boolean journaled = rows.iterator().next().getBoolean(0);
               return saveFileRecords(tx, request.written())
+                  .compose(_ -> saveObject(tx, request, rows.iterator().next()))
                   .compose(_ ->
                       journaled
                           ? logCompletion(tx, request)
@@ -315,22 +359,34 @@ public final class WriteIntentRepository {
     return db.inTransaction(tx ->
         Database.run(
                 tx,
-                RETAIN,
+                "SELECT kind, pending_replicas ->> 'object' AS object FROM tree_write_intent"
+                    + " WHERE tree = $1 AND key = $2 AND intent_id = $3 FOR UPDATE",
                 request.tree(),
                 request.key(),
-                SqlIds.uuid(request.id()),
-                StoredReplicas.toJson(request.pendingReplicas()),
-                request.backoffMillis())
-            .compose(rows -> {
-              if (rows.size() == 0) {
-                return Future.succeededFuture(new EmptyResponse());
-              }
-              var intent = toIntent(rows.iterator().next());
-              return saveFileRecords(tx, request.written())
-                  .compose(
-                      _ -> ChangeSequencer.appendOne(tx, ChangeKind.WRITE_INTENT_RETAINED, intent))
-                  .map(_ -> new EmptyResponse());
-            }));
+                SqlIds.uuid(request.id()))
+            .compose(rows ->
+                rows.size() == 0
+                    ? Future.succeededFuture(new EmptyResponse())
+                    : retainLocked(tx, request, rows.iterator().next())));
+  }
+
+  private static Future<EmptyResponse> retainLocked(
+      SqlConnection tx, UpdateWriteIntent request, Row before) {
+    return Database.run(
+            tx,
+            RETAIN,
+            request.tree(),
+            request.key(),
+            SqlIds.uuid(request.id()),
+            StoredReplicas.toJson(request.pendingReplicas()),
+            request.backoffMillis())
+        .compose(rows ->
+            saveFileRecords(tx, request.written())
+                .compose(_ -> saveObject(tx, request, before))
+                .compose(_ ->
+                    ChangeSequencer.appendOne(
+                        tx, ChangeKind.WRITE_INTENT_RETAINED, toIntent(rows.iterator().next()))))
+        .map(new EmptyResponse());
   }
 
   public Future<EmptyResponse> undo(UndoWriteIntent request) {

@@ -48,7 +48,7 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                origin_definition, bucket_document,
                origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
-               heal_request, heal_request_task
+               heal_request, heal_request_task, tree_object
       RESTART IDENTITY CASCADE
       """;
 

@@ -11,6 +11,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.federation.TreeObjectRepository;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.federation.WriteIntentRepository;
 import io.kintsugi.catalog.heal.ExcessReplicaRepository;
@@ -201,6 +202,9 @@ public final class ChangeReplayer {
               tx, decode(change, DrainRepository.DrainSaved.class), timeOf(change));
       case TREE_SAVED -> TreeRepository.replay(tx, decode(change, Tree.class));
       case TREE_DROPPED -> TreeRepository.drop(tx, decode(change, DropTree.class));
+      case TREE_OBJECT_SAVED ->
+          TreeObjectRepository.replay(
+              tx, decode(change, TreeObjectRepository.TreeObjectSaved.class));
       case WRITE_INTENT_RETAINED ->
           WriteIntentRepository.replay(tx, decode(change, WriteIntent.class));
       case WRITE_INTENT_COMPLETED ->

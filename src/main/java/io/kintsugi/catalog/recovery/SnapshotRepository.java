@@ -41,6 +41,7 @@ public final class SnapshotRepository {
           "origin_drain",
           "tree",
           "tree_write_intent",
+          "tree_object",
           "gc_stats");
 
   private static final int MAX_PAGE_SIZE = 10_000;

@@ -154,6 +154,12 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
                 table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
               }
               table.print(out(), "");
+              for (var skipped : data.path("skipped")) {
+                out()
+                    .println(
+                        "skipped (not a file, or a link that is not followed): "
+                            + skipped.asText());
+              }
               for (var unreachable : data.path("unreachable_origins")) {
                 out()
                     .println(

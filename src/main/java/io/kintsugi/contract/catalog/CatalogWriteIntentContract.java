@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -105,6 +106,7 @@ public final class CatalogWriteIntentContract {
   /// @param node the node that performs it
   /// @param processInstanceId the id of that node's process, or null if unknown
   /// @param epoch the epoch of that node's tree writer lease
+  /// @param info the metadata that the key gets if the write takes effect; null for a delete
   public record OpenWriteIntent(
       String id,
       String tree,
@@ -116,7 +118,8 @@ public final class CatalogWriteIntentContract {
       List<PendingReplica> pendingReplicas,
       String node,
       @Nullable String processInstanceId,
-      long epoch) {
+      long epoch,
+      @Nullable ObjectInfo info) {
     public OpenWriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);
     }
@@ -125,6 +128,7 @@ public final class CatalogWriteIntentContract {
   /// The progress of an intent.
   ///
   /// @param written the files that now have the new content
+  /// @param publishedTimes the modification times of the replicas that an open intent published
   /// @param backoffMillis the delay before the intent can be claimed again
   public record UpdateWriteIntent(
       String id,
@@ -132,10 +136,12 @@ public final class CatalogWriteIntentContract {
       String key,
       List<PendingReplica> pendingReplicas,
       List<SaveFileRecord> written,
+      List<Instant> publishedTimes,
       long backoffMillis) {
     public UpdateWriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);
       written = List.copyOf(written);
+      publishedTimes = List.copyOf(publishedTimes);
     }
   }
 

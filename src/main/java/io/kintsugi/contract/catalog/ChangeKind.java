@@ -26,6 +26,7 @@ public enum ChangeKind {
   DRAIN_SAVED("drain-saved"),
   TREE_SAVED("tree-saved"),
   TREE_DROPPED("tree-dropped"),
+  TREE_OBJECT_SAVED("tree-object-saved"),
   WRITE_INTENT_RETAINED("deed-kept"),
   WRITE_INTENT_COMPLETED("deed-ended"),
   POLICY_SAVED("policy-saved"),

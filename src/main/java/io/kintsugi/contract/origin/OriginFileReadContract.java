@@ -61,9 +61,21 @@ public final class OriginFileReadContract {
   /// @param recursive true for all files below the directory, false for its direct children
   ///   including directories
   /// @param requiredDirectory the directory itself or an ancestor that must exist; empty for the
-  ///   root
+  ///   root. Symbolic links are followed only to files below it.
+  /// @param describeDirectories whether the first page starts with the directory itself, under the
+  ///   empty path, and a recursive listing includes directories
   public record ListFiles(
-      String directory, String after, int max, boolean recursive, String requiredDirectory) {
+      String directory,
+      String after,
+      int max,
+      boolean recursive,
+      String requiredDirectory,
+      boolean describeDirectories) {
+    public ListFiles(
+        String directory, String after, int max, boolean recursive, String requiredDirectory) {
+      this(directory, after, max, recursive, requiredDirectory, false);
+    }
+
     public ListFiles(String directory, String after, int max, boolean recursive) {
       this(directory, after, max, recursive, "");
     }
@@ -74,11 +86,21 @@ public final class OriginFileReadContract {
   /// @param next the cursor of the next page, or null at the end; an empty page can have a
   ///   successor
   /// @param unreadable paths that could not be examined, so that their contents are unknown
+  /// @param skipped entries that are neither a directory, a file nor a link that is followed
   public record FilePage(
-      List<ListedFile> files, @Nullable String next, List<UnreadablePath> unreadable) {
+      List<ListedFile> files,
+      @Nullable String next,
+      List<UnreadablePath> unreadable,
+      List<String> skipped) {
     public FilePage {
       files = List.copyOf(files);
       unreadable = List.copyOf(unreadable);
+      skipped = List.copyOf(skipped);
+    }
+
+    public FilePage(
+        List<ListedFile> files, @Nullable String next, List<UnreadablePath> unreadable) {
+      this(files, next, unreadable, List.of());
     }
 
     public FilePage(List<ListedFile> files, @Nullable String next) {
@@ -95,8 +117,12 @@ public final class OriginFileReadContract {
   /// A listing entry.
   ///
   /// @param path relative to the listed directory; ends in `/` for a directory
-  /// @param fingerprint null for a directory
-  public record ListedFile(String path, @Nullable Fingerprint fingerprint) {}
+  /// @param fingerprint null for a directory, unless it is described on request
+  public record ListedFile(String path, @Nullable Fingerprint fingerprint, boolean emptyDirectory) {
+    public ListedFile(String path, @Nullable Fingerprint fingerprint) {
+      this(path, fingerprint, false);
+    }
+  }
 
   /// Requests the fingerprint of a file.
   ///

@@ -47,6 +47,28 @@ public final class OriginFileWriteContract {
   public static final RpcMethod<RemoveFile, EmptyResponse> REMOVE_FILE =
       new RpcMethod<>("origin.call.remove-file.v1", RemoveFile.class, EmptyResponse.class, 45_000);
 
+  /// Durably creates a directory and its missing parents. Idempotent. Fails like [#BEGIN_FILE].
+  public static final RpcMethod<CreateDirectory, EmptyResponse> CREATE_DIRECTORY =
+      new RpcMethod<>(
+          "origin.call.create-directory.v1", CreateDirectory.class, EmptyResponse.class, 45_000);
+
+  /// Removes a directory if it is empty.
+  public static final RpcMethod<RemoveDirectory, DirectoryRemoval> REMOVE_DIRECTORY =
+      new RpcMethod<>(
+          "origin.call.remove-directory.v1", RemoveDirectory.class, DirectoryRemoval.class, 45_000);
+
+  /// Requests a directory. See [BeginFile] for the fields; the directory is level 1.
+  public record CreateDirectory(
+      String path, String requiredDirectory, PathAttributes counterpart, long epoch) {}
+
+  /// Requests removal of a directory.
+  ///
+  /// @param pruning true if no client asked for it; the directory then stays if it has an owner or
+  ///   permissions of its own
+  public record RemoveDirectory(String path, boolean pruning, long epoch) {}
+
+  public record DirectoryRemoval(boolean absent) {}
+
   /// Describes a file to stage.
   ///
   /// @param modified the modification time to set if the backend supports it; null for the time of

@@ -136,7 +136,10 @@ public enum CrashPoint {
   /// At least one replica of a tree file has its final name.
   TREE_PUBLISHED,
   /// A tree delete intent is recorded; the files still exist.
-  TREE_DELETE_RECORDED;
+  TREE_DELETE_RECORDED,
+
+  /// The directory of a marker exists; the marker is not recorded.
+  TREE_DIRECTORY_CREATED;
 
   /// The system property that selects a crash point.
   public static final String PROPERTY = "kintsugi.crash";

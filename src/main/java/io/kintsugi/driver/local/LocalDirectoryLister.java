@@ -6,6 +6,7 @@ import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
+import io.kintsugi.driver.StorageDriver.Listing;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.support.ErrnoMapper;
 import io.kintsugi.driver.support.ListingPageBuilder;
@@ -38,6 +39,30 @@ final class LocalDirectoryLister {
     return listing.build(name ->
         ErrnoMapper.<@Nullable Entry>callIo(
             directory, () -> readIfPresent(name, () -> readEntry(name, false, includeTags))));
+  }
+
+  /// Keeps only names, so that each page has current attributes.
+  static Listing readListing(
+      String directory, Path path, String after, int limit, boolean includeTags)
+      throws IOException {
+    var listing =
+        new ListingPageBuilder<String>(
+            after, limit, name -> isDirectory(LocalFileNameCodec.resolve(path, name)));
+    try (var children = Files.newDirectoryStream(path)) {
+      for (var child : children) {
+        var name = LocalFileNameCodec.fileName(child);
+        listing.add(name, name);
+      }
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
+    }
+    return listing.toListing(
+        name -> {
+          var child = LocalFileNameCodec.resolve(path, name);
+          return ErrnoMapper.<@Nullable Entry>callIo(
+              directory, () -> readIfPresent(child, () -> readEntry(child, false, includeTags)));
+        },
+        null);
   }
 
   private static boolean isDirectory(Path path) {

@@ -32,6 +32,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -130,6 +131,27 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         () ->
             LocalDirectoryLister.listPage(
                 directory, resolve(directory), after, limit, supportsTags()));
+  }
+
+  @Override
+  public Listing readListing(String directory, String after, int limit) throws DriverException {
+    return callIo(
+        directory,
+        () ->
+            LocalDirectoryLister.readListing(
+                directory, resolve(directory), after, limit, supportsTags()));
+  }
+
+  @Override
+  public @Nullable String readLink(String name) throws DriverException {
+    var path = resolve(name);
+    if (!Files.isSymbolicLink(path)) {
+      return null;
+    }
+    var target = callIo(name, () -> Files.readSymbolicLink(path));
+    boolean belowRoot = target.startsWith(root) && target.equals(target.normalize());
+    return (belowRoot ? Objects.requireNonNull(path.getParent()).relativize(target) : target)
+        .toString();
   }
 
   /// Returns whether inode number and ctime reliably indicate changes.

@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
@@ -127,6 +128,17 @@ public final class SftpDriver implements StorageDriver {
                 ? SftpDirectoryLister.toEntry("", connection.sftp().stat(path("")))
                 : SftpDirectoryLister.toEntry(
                     PathValidator.fileName(name), connection.sftp().lstat(path(name))));
+  }
+
+  @Override
+  public @Nullable String readLink(String name) throws DriverException {
+    return callIdempotent(
+            name,
+            connection ->
+                connection.sftp().lstat(path(name)).isSymbolicLink()
+                    ? Optional.of(connection.sftp().readLink(path(name)))
+                    : Optional.<String>empty())
+        .orElse(null);
   }
 
   @Override

@@ -3,10 +3,12 @@ package io.kintsugi.driver.support;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Entry;
+import io.kintsugi.driver.StorageDriver.Listing;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.TempFileNames;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.PriorityQueue;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -76,9 +78,7 @@ public final class ListingPageBuilder<T> {
     if (limit < 1) {
       throw new IllegalArgumentException("Page limit must be positive: " + limit);
     }
-    boolean directory = after.endsWith("/");
-    var name = directory ? after.substring(0, after.length() - 1) : after;
-    this.after = new Candidate(null, name, directory);
+    this.after = toCandidate(after);
     this.limit = limit;
     this.directoryTest = directoryTest;
   }
@@ -96,15 +96,70 @@ public final class ListingPageBuilder<T> {
   }
 
   public Page build(EntryMapper<T> mapper) throws DriverException {
+    var sorted = sorted();
+    return toPage(sorted, mapper, truncated ? sorted.getLast().key() : null);
+  }
+
+  /// Returns a listing that maps an entry only when its page is requested.
+  ///
+  /// @param end the key after which the directory continues beyond the added entries, or null
+  public Listing toListing(EntryMapper<T> mapper, @Nullable String end) {
+    var sorted = sorted();
+    heap.clear();
+    return new SortedListing(sorted, mapper, truncated ? sorted.getLast().key() : end);
+  }
+
+  private final class SortedListing implements Listing {
+    private final List<Candidate> sorted;
+    private final EntryMapper<T> mapper;
+    private final @Nullable String end;
+
+    SortedListing(List<Candidate> sorted, EntryMapper<T> mapper, @Nullable String end) {
+      this.sorted = sorted;
+      this.mapper = mapper;
+      this.end = end;
+    }
+
+    @Override
+    public int size() {
+      return sorted.size();
+    }
+
+    @Override
+    public @Nullable String end() {
+      return end;
+    }
+
+    @Override
+    public Page page(String cursor, int pageLimit) throws DriverException {
+      int index = Collections.binarySearch(sorted, toCandidate(cursor));
+      int from = index < 0 ? -index - 1 : index + 1;
+      int to = Math.min(sorted.size(), from + pageLimit);
+      return toPage(
+          sorted.subList(from, to), mapper, to < sorted.size() ? sorted.get(to - 1).key() : end);
+    }
+  }
+
+  private Candidate toCandidate(String key) {
+    boolean directory = key.endsWith("/");
+    return new Candidate(null, directory ? key.substring(0, key.length() - 1) : key, directory);
+  }
+
+  private List<Candidate> sorted() {
     var sorted = new ArrayList<>(heap);
     Collections.sort(sorted);
+    return sorted;
+  }
+
+  private Page toPage(List<Candidate> candidates, EntryMapper<T> mapper, @Nullable String next)
+      throws DriverException {
     var entries = new ArrayList<Entry>();
-    for (var candidate : sorted) {
+    for (var candidate : candidates) {
       var entry = candidate.item == null ? null : mapper.map(candidate.item);
       if (entry != null) {
         entries.add(entry);
       }
     }
-    return new Page(entries, truncated ? sorted.getLast().key() : null);
+    return new Page(entries, next);
   }
 }

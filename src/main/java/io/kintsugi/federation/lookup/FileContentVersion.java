@@ -4,12 +4,17 @@ import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -17,11 +22,10 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param primary the replica that defines the content
 /// @param copies all replicas, starting with the primary
+/// @param objects the metadata recorded for the key, which may describe other content
 @Pure
-public record FileContentVersion(FileReplica primary, List<ComparedReplica> copies) {
-
-  /// Deliberately not 32 digits, which S3 clients would interpret as an MD5.
-  private static final int ETAG_DIGITS = 40;
+public record FileContentVersion(
+    FileReplica primary, List<ComparedReplica> copies, List<TreeObject> objects) {
 
   private static final Comparator<FileReplica> PREFERRED =
       Comparator.<FileReplica>comparingInt(replica -> replica.source().priority())
@@ -32,6 +36,68 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
 
   public FileContentVersion {
     copies = List.copyOf(copies);
+    objects = List.copyOf(objects);
+  }
+
+  public FileContentVersion withObjects(List<TreeObject> recorded) {
+    return new FileContentVersion(primary, copies, recorded);
+  }
+
+  /// Returns the metadata that was recorded for this content, or null.
+  public @Nullable ObjectInfo info() {
+    return objects.stream()
+        .filter(this::isDescribedBy)
+        .min(Comparator.comparing(TreeObject::pending))
+        .map(TreeObject::info)
+        .orElse(null);
+  }
+
+  private boolean isDescribedBy(TreeObject object) {
+    if (object.info().sizeBytes() != fingerprint().sizeBytes()) {
+      return false;
+    }
+    var sha256 = primary.expectedSha256();
+    if (sha256 != null && object.sha256() != null) {
+      return sha256.equals(object.sha256());
+    }
+    return object.pending()
+        ? !object.modifiedTimes().contains(fingerprint().modified())
+        : !Collections.disjoint(object.modifiedTimes(), modifiedTimes());
+  }
+
+  private List<Instant> modifiedTimes() {
+    return matchingReplicas(true).stream()
+        .map(replica -> replica.fingerprint().modified())
+        .toList();
+  }
+
+  /// Returns a record that attaches metadata to this content and keeps its current ETag.
+  ///
+  /// @param metadata null for none
+  public TreeObject toObject(String key, @Nullable ObjectInfo metadata) {
+    var fingerprint = fingerprint();
+    var info =
+        withContent(
+            metadata, fingerprint.sizeBytes(), toEntry(key, null).etag(), fingerprint.modified());
+    var times = new LinkedHashSet<>(modifiedTimes());
+    objects.stream()
+        .filter(object -> !object.pending() && isDescribedBy(object))
+        .forEach(object -> times.addAll(object.modifiedTimes()));
+    return new TreeObject(key, info, primary.sha256(), List.copyOf(times), false);
+  }
+
+  /// Combines a client's metadata, which may be null, with the properties of the content.
+  public static ObjectInfo withContent(
+      @Nullable ObjectInfo metadata, long sizeBytes, String etag, Instant created) {
+    return metadata == null
+        ? new ObjectInfo(sizeBytes, etag, null, Map.of(), Map.of(), created)
+        : new ObjectInfo(
+            sizeBytes,
+            etag,
+            metadata.contentType(),
+            metadata.headers(),
+            metadata.metadata(),
+            created);
   }
 
   /// Applies the conflict policy. Returns the winning version first, followed by the conflicting
@@ -93,7 +159,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
         .filter(copy -> !copy.equals(primary))
         .sorted(PREFERRED)
         .forEach(copy -> copies.add(new ComparedReplica(copy, relation(primary, copy))));
-    return new FileContentVersion(primary, copies);
+    return new FileContentVersion(primary, copies, List.of());
   }
 
   private static ReplicaRelation relation(FileReplica primary, FileReplica copy) {
@@ -112,7 +178,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
   }
 
   public FileContentVersion withPrimary(FileReplica other) {
-    return of(other, copies.stream().map(ComparedReplica::replica).toList());
+    return of(other, copies.stream().map(ComparedReplica::replica).toList()).withObjects(objects);
   }
 
   /// Returns the replicas known to have this content if `verified`, otherwise those that match only
@@ -133,10 +199,9 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
     return primary.fingerprint();
   }
 
-  private static String etag(@Nullable String sha256, Fingerprint fingerprint) {
-    if (sha256 != null) {
-      return sha256.substring(0, ETAG_DIGITS);
-    }
+  /// The ETag of a file without recorded metadata. It does not depend on the hash, which is
+  /// computed later, and its hyphens tell S3 clients that it is not an MD5.
+  private static String etag(Fingerprint fingerprint) {
     var modified = fingerprint.modified();
     return "%x-%x-%x"
         .formatted(fingerprint.sizeBytes(), modified.getEpochSecond(), modified.getNano());
@@ -149,7 +214,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
         ? new Entry(
             entry.key(),
             copy.fingerprint(),
-            etag(copy.sha256(), copy.fingerprint()),
+            etag(copy.fingerprint()),
             copy.originId(),
             entry.conflictOf(),
             entry.copies())
@@ -170,12 +235,14 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
               sha256,
               sha256 == null ? null : Objects.requireNonNull(replica.record()).verified()));
     }
+    var info = info();
     return new Entry(
         key,
         fingerprint(),
-        etag(primary.sha256(), fingerprint()),
+        info == null ? etag(fingerprint()) : info.etag(),
         primary.originId(),
         conflictOf,
-        entryCopies);
+        entryCopies,
+        info);
   }
 }

@@ -7,6 +7,9 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.FindTreeObjects;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
@@ -27,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,12 +45,23 @@ public final class FileLocator {
   ///
   /// @param unreachable the failure reason of each origin that did not respond, by origin id
   /// @param intent the latest write or delete if it has not reached every origin, otherwise null
+  /// @param objects the metadata recorded for the key
   public record ReplicaSet(
-      List<FileReplica> replicas, Map<String, String> unreachable, @Nullable WriteIntent intent) {
+      List<FileReplica> replicas,
+      Map<String, String> unreachable,
+      @Nullable WriteIntent intent,
+      List<TreeObject> objects) {
     public WriteIntentOverlay overlay() {
       return WriteIntentOverlay.of(intent, replicas, unreachable.keySet());
     }
   }
+
+  /// The state of a key that ends in `/`.
+  ///
+  /// @param sources the sources that have the directory
+  /// @param marker null if the directory is missing or is not a [marker][DirectoryMarkers]
+  public record DirectoryState(
+      List<Source> sources, @Nullable Entry marker, Map<String, String> unreachable) {}
 
   /// The version that a key or conflict alias resolves to.
   public record LocatedFile(
@@ -111,6 +126,7 @@ public final class FileLocator {
       return Future.succeededFuture(new VisibleVersions(List.of(), Map.of()));
     }
     return findReplicas(tree, key)
+        .compose(replicaSet -> reloadObjectsIfStale(tree, key, replicaSet))
         .map(replicaSet -> {
           var overlay = replicaSet.overlay();
           if (overlay.inDoubt()) {
@@ -124,6 +140,81 @@ public final class FileLocator {
         });
   }
 
+  /// A write that started during the lookup may have published a file whose metadata was missed.
+  private Future<ReplicaSet> reloadObjectsIfStale(Tree tree, String key, ReplicaSet found) {
+    var versions = visibleVersions(tree, found, found.overlay()).versions();
+    if (!tree.writes() || versions.isEmpty() || versions.getFirst().info() != null) {
+      return Future.succeededFuture(found);
+    }
+    return findObjects(tree, key)
+        .map(objects ->
+            new ReplicaSet(found.replicas(), found.unreachable(), found.intent(), objects));
+  }
+
+  public Future<List<TreeObject>> findObjects(Tree tree, String key) {
+    return findObjects(tree, List.of(key)).map(objects -> objects.getOrDefault(key, List.of()));
+  }
+
+  /// Returns the recorded metadata by key. A read-only tree is served without it during a catalog
+  /// outage.
+  Future<Map<String, List<TreeObject>>> findObjects(Tree tree, List<String> keys) {
+    if (keys.isEmpty()) {
+      return Future.succeededFuture(Map.of());
+    }
+    return env.bus()
+        .request(
+            CatalogTreeObjectContract.FIND_TREE_OBJECTS, new FindTreeObjects(tree.name(), keys))
+        .map(found -> found.objects().stream().collect(Collectors.groupingBy(TreeObject::key)))
+        .recover(
+            cause -> tree.writes() ? Future.failedFuture(cause) : Future.succeededFuture(Map.of()));
+  }
+
+  /// Looks up a directory marker. Fails like [#find].
+  public Future<FoundEntry> findMarker(Tree tree, String key) {
+    return findDirectory(tree, key)
+        .map(state -> {
+          var marker = state.marker();
+          if (marker == null) {
+            throw notFoundOrUnavailable(tree, key, state.unreachable());
+          }
+          return new FoundEntry(
+              marker, state.unreachable().isEmpty(), toUnreachableOrigins(state.unreachable()));
+        });
+  }
+
+  public Future<DirectoryState> findDirectory(Tree tree, String key) {
+    var scope = new ListScope(key, key, "/", null, false);
+    var lookups = new ArrayList<Future<List<SourceListEntry>>>();
+    for (var source : tree.sources()) {
+      var reason = origins.unreachableReason(source.originId());
+      lookups.add(
+          reason == null
+              ? new SourceListCursor(env, source, scope, 1, true).next()
+              : Future.failedFuture(unavailable(reason)));
+    }
+    return Future.join(lookups)
+        .transform(_ -> findObjects(tree, key))
+        .map(objects -> {
+          var unreachable = new LinkedHashMap<String, String>();
+          var directories = new ArrayList<SourceListEntry>();
+          for (int i = 0; i < lookups.size(); i++) {
+            var lookup = lookups.get(i);
+            if (lookup.succeeded()) {
+              lookup.result().stream()
+                  .filter(item -> item.key().equals(key))
+                  .forEach(directories::add);
+            } else {
+              recordFailure(
+                  unreachable, tree.sources().get(i), KintsugiException.from(lookup.cause()));
+            }
+          }
+          return new DirectoryState(
+              directories.stream().map(SourceListEntry::source).toList(),
+              DirectoryMarkers.toEntry(directories, objects),
+              unreachable);
+        });
+  }
+
   public static VisibleVersions visibleVersions(
       Tree tree, ReplicaSet replicaSet, WriteIntentOverlay overlay) {
     var unreachable = new LinkedHashMap<>(replicaSet.unreachable());
@@ -131,7 +222,10 @@ public final class FileLocator {
       unreachable.keySet().removeAll(overlay.staleOrigins());
     }
     return new VisibleVersions(
-        FileContentVersion.of(overlay.visible(), tree.conflicts()), unreachable);
+        FileContentVersion.of(overlay.visible(), tree.conflicts()).stream()
+            .map(version -> version.withObjects(replicaSet.objects()))
+            .toList(),
+        unreachable);
   }
 
   /// Resolves a conflict alias by trying each key it could have been derived from.
@@ -184,11 +278,14 @@ public final class FileLocator {
   /// Returns all replicas, including stale ones that a write intent hides.
   public Future<ReplicaSet> findReplicas(Tree tree, String key) {
     // Read the intent first, so that any later change is observed on the origins.
+    var objects = findObjects(tree, key);
     return findIntents(tree, List.of(key))
-        .compose(intents -> findReplicas(tree, key, intents.get(key)));
+        .compose(
+            intents -> objects.compose(found -> findReplicas(tree, key, intents.get(key), found)));
   }
 
-  private Future<ReplicaSet> findReplicas(Tree tree, String key, @Nullable WriteIntent intent) {
+  private Future<ReplicaSet> findReplicas(
+      Tree tree, String key, @Nullable WriteIntent intent, List<TreeObject> objects) {
     var unreachable = new LinkedHashMap<String, String>();
     var lookups = new ArrayList<Future<SourceListEntry>>();
     for (var source : tree.sources()) {
@@ -212,7 +309,10 @@ public final class FileLocator {
               .load(tree, List.of(items))
               .map(found ->
                   new ReplicaSet(
-                      found.isEmpty() ? List.of() : found.getFirst(), unreachable, intent));
+                      found.isEmpty() ? List.of() : found.getFirst(),
+                      unreachable,
+                      intent,
+                      objects));
         });
   }
 
@@ -237,7 +337,7 @@ public final class FileLocator {
     }
   }
 
-  private static KintsugiException notFoundOrUnavailable(
+  public static KintsugiException notFoundOrUnavailable(
       Tree tree, String key, Map<String, String> unreachable) {
     return unreachable.isEmpty()
         ? KintsugiException.of(

@@ -19,10 +19,23 @@ public final class SourceListCursor {
   private final ListScope scope;
   private final int pageSize;
   private final List<UnreadablePath> unreadable = new ArrayList<>();
+  private final List<String> skipped = new ArrayList<>();
+  private final boolean describeDirectories;
   private String cursor;
   private boolean exhausted;
 
+  /// Creates a cursor over files only.
   public SourceListCursor(RuntimeEnvironment env, Source source, ListScope scope, int pageSize) {
+    this(env, source, scope, pageSize, false);
+  }
+
+  SourceListCursor(
+      RuntimeEnvironment env,
+      Source source,
+      ListScope scope,
+      int pageSize,
+      boolean describeDirectories) {
+    this.describeDirectories = describeDirectories;
     this.env = env;
     this.source = source;
     this.scope = scope;
@@ -47,6 +60,11 @@ public final class SourceListCursor {
     return taken;
   }
 
+  /// Returns the keys of the special files and unfollowed links on the last page.
+  List<String> skipped() {
+    return List.copyOf(skipped);
+  }
+
   /// Fetches the next page, which may be empty even if the cursor is not exhausted.
   public Future<List<SourceListEntry>> next() {
     if (exhausted) {
@@ -56,16 +74,26 @@ public final class SourceListCursor {
         .request(
             OriginFileReadContract.LIST_FILES.at(source.originId()),
             new ListFiles(
-                scope.directoryOn(source), cursor, pageSize, scope.recursive(), source.path()),
+                scope.directoryOn(source),
+                cursor,
+                pageSize,
+                scope.recursive(),
+                source.path(),
+                describeDirectories),
             TIMEOUT_MILLIS)
         .map(this::acceptPage);
   }
 
   private List<SourceListEntry> acceptPage(FilePage page) {
-    for (var skipped : page.unreadable()) {
-      var key = scope.directory() + skipped.path();
+    skipped.clear();
+    page.skipped().stream()
+        .map(path -> scope.directory() + path)
+        .filter(key -> scope.positionOf(key) == ListScope.Position.WITHIN)
+        .forEach(skipped::add);
+    for (var failed : page.unreadable()) {
+      var key = scope.directory() + failed.path();
       if (key.startsWith(scope.prefix())) {
-        unreadable.add(new UnreadablePath(key, skipped.reason()));
+        unreadable.add(new UnreadablePath(key, failed.reason()));
       }
     }
     var items = new ArrayList<SourceListEntry>();
@@ -73,7 +101,8 @@ public final class SourceListCursor {
       var key = scope.directory() + file.path();
       switch (scope.positionOf(key)) {
         case BEFORE -> {}
-        case WITHIN -> items.add(new SourceListEntry(source, key, file.fingerprint()));
+        case WITHIN ->
+            items.add(new SourceListEntry(source, key, file.fingerprint(), file.emptyDirectory()));
         case AFTER -> {
           exhausted = true;
           return items;

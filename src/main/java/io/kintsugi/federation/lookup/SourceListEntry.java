@@ -6,5 +6,10 @@ import org.jspecify.annotations.Nullable;
 
 /// A file or directory listed on one source of a tree.
 ///
-/// @param fingerprint null for a directory, whose key ends in `/`
-public record SourceListEntry(Source source, String key, @Nullable Fingerprint fingerprint) {}
+/// @param fingerprint null for a directory that is only a common prefix
+public record SourceListEntry(
+    Source source, String key, @Nullable Fingerprint fingerprint, boolean emptyDirectory) {
+  public SourceListEntry(Source source, String key, @Nullable Fingerprint fingerprint) {
+    this(source, key, fingerprint, false);
+  }
+}

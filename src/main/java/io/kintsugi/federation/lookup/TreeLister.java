@@ -6,6 +6,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -13,11 +14,15 @@ import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Builds one page of a tree listing by merging the listings of all sources, buffering one page per
@@ -41,6 +46,8 @@ public final class TreeLister {
   private final List<SourceListCursor> cursors = new ArrayList<>();
   private final Map<String, String> unreachable = new LinkedHashMap<>();
   private final List<Row> rows = new ArrayList<>();
+  private final Map<String, List<TreeObject>> objects = new HashMap<>();
+  private final NavigableSet<String> skipped = new TreeSet<>(Utf8Order.COMPARATOR);
   private int failedSources;
 
   TreeLister(
@@ -60,7 +67,7 @@ public final class TreeLister {
     merger = new SortedListMerger(tree.sources().size());
     for (int i = 0; i < tree.sources().size(); i++) {
       var source = tree.sources().get(i);
-      cursors.add(new SourceListCursor(env, source, scope, max + 1));
+      cursors.add(new SourceListCursor(env, source, scope, max + 1, true));
       var reason = origins.unreachableReason(source.originId());
       if (reason != null) {
         dropSource(i, reason);
@@ -121,22 +128,48 @@ public final class TreeLister {
     var cursor = cursors.get(source);
     return cursor
         .next()
-        .map(items -> {
-          for (var unreadable : cursor.drainUnreadable()) {
-            unreachable.putIfAbsent(
-                cursor.source().originId(),
-                "Cannot read " + unreadable.path() + ": " + unreadable.reason());
-          }
-          merger.add(source, items);
-          if (cursor.isExhausted()) {
-            merger.end(source);
-          }
-          return (Void) null;
-        })
-        .recover(cause -> {
-          dropSource(source, KintsugiException.from(cause).text());
-          return Future.succeededFuture();
+        .compose(
+            items -> {
+              for (var unreadable : cursor.drainUnreadable()) {
+                unreachable.putIfAbsent(
+                    cursor.source().originId(),
+                    "Cannot read " + unreadable.path() + ": " + unreadable.reason());
+              }
+              cursor.skipped().stream().limit(MAX_PAGE_SIZE - skipped.size()).forEach(skipped::add);
+              return withoutImplicitDirectories(items)
+                  .<Void>map(kept -> {
+                    merger.add(source, kept);
+                    if (cursor.isExhausted()) {
+                      merger.end(source);
+                    }
+                    return null;
+                  });
+            },
+            cause -> {
+              dropSource(source, KintsugiException.from(cause).text());
+              return Future.succeededFuture();
+            });
+  }
+
+  /// Drops the directories that are not markers, before they count towards the page size.
+  private Future<List<SourceListEntry>> withoutImplicitDirectories(List<SourceListEntry> items) {
+    var keys =
+        items.stream().filter(TreeLister::isDescribedDirectory).map(SourceListEntry::key).toList();
+    return locator
+        .findObjects(tree, keys)
+        .map(found -> {
+          objects.putAll(found);
+          return items.stream()
+              .filter(item ->
+                  !isDescribedDirectory(item)
+                      || item.emptyDirectory()
+                      || found.containsKey(item.key()))
+              .toList();
         });
+  }
+
+  private static boolean isDescribedDirectory(SourceListEntry item) {
+    return item.key().endsWith("/") && item.fingerprint() != null;
   }
 
   private void addRow(List<SourceListEntry> group) {
@@ -176,12 +209,15 @@ public final class TreeLister {
   }
 
   private Future<EntryPage> resolve(NavigableMap<String, Entry> aliases) {
-    var files = rows.stream().filter(row -> row.items() != null).toList();
+    var files =
+        rows.stream().filter(row -> row.items() != null && !row.key().endsWith("/")).toList();
+    var keys = files.stream().map(Row::key).toList();
+    var recorded = locator.findObjects(tree, keys).onSuccess(objects::putAll);
     return metadataLoader
         .load(tree, files.stream().map(Row::items).toList())
         .compose(found ->
-            locator
-                .findIntents(tree, files.stream().map(Row::key).toList())
+            recorded
+                .compose(_ -> locator.findIntents(tree, keys))
                 .map(intents -> buildPage(found, intents, aliases)));
   }
 
@@ -197,14 +233,23 @@ public final class TreeLister {
         prefixes.put(row.key(), true);
         continue;
       }
+      var recorded = objects.getOrDefault(row.key(), List.of());
+      if (row.key().endsWith("/")) {
+        visible.put(
+            row.key(), Objects.requireNonNull(DirectoryMarkers.toEntry(row.items(), recorded)));
+        continue;
+      }
       var replicas =
           WriteIntentOverlay.of(intents.get(row.key()), found.get(index++), unreachable.keySet())
               .visible();
       hasher.submit(replicas);
       var versions = FileContentVersion.of(replicas, tree.conflicts());
       if (!versions.isEmpty()) {
-        visible.put(row.key(), versions.getFirst().toEntry(row.key(), null));
-        addAliases(aliases, row.key(), versions);
+        visible.put(row.key(), versions.getFirst().withObjects(recorded).toEntry(row.key(), null));
+        addAliases(
+            aliases,
+            row.key(),
+            versions.stream().map(version -> version.withObjects(recorded)).toList());
       }
     }
     boolean hasMore = rows.size() > max;
@@ -247,7 +292,8 @@ public final class TreeLister {
                 alias.etag(),
                 alias.originId(),
                 conflictOf,
-                alias.copies()));
+                alias.copies(),
+                alias.info()));
       }
     }
   }
@@ -271,12 +317,15 @@ public final class TreeLister {
         entries.add(entry);
       }
     }
+    var next = truncated ? nextMarker(pageKeys, keys.size() > max) : null;
     return new EntryPage(
         entries,
         common,
-        truncated ? nextMarker(pageKeys, keys.size() > max) : null,
+        next,
         unreachable.isEmpty(),
-        FileLocator.toUnreachableOrigins(unreachable));
+        FileLocator.toUnreachableOrigins(unreachable),
+        null,
+        List.copyOf(next == null ? skipped : skipped.headSet(next, true)));
   }
 
   /// Returns the continuation key, skipping keys that were examined but are hidden.

@@ -69,6 +69,13 @@ public final class TreeMetadataCache {
     int bytes = NAME_BYTES + 2 * cacheKey.key().length();
     var entry = value.entry();
     if (entry != null) {
+      var info = entry.info();
+      if (info != null) {
+        bytes += NAME_BYTES;
+        for (var values : List.of(info.headers(), info.metadata())) {
+          bytes += values.values().stream().mapToInt(text -> NAME_BYTES + text.length()).sum();
+        }
+      }
       for (var copy : entry.copies()) {
         bytes += COPY_BYTES + 2 * copy.path().length();
       }
@@ -160,7 +167,8 @@ public final class TreeMetadataCache {
         current.etag(),
         current.originId(),
         current.conflictOf(),
-        copies);
+        copies,
+        current.info());
   }
 
   private static boolean isVerified(Copy copy) {
@@ -288,7 +296,8 @@ public final class TreeMetadataCache {
     var asOf = page.asOf;
     return asOf == null
         ? null
-        : new EntryPage(page.entries, page.prefixes, page.next, false, unreachable, asOf);
+        : new EntryPage(
+            page.entries, page.prefixes, page.next, false, unreachable, asOf, List.of());
   }
 
   private static final class PageBuilder {

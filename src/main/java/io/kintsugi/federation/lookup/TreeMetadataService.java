@@ -12,6 +12,7 @@ import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.read.TreeFileReader;
+import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.function.Function;
@@ -53,9 +54,11 @@ public final class TreeMetadataService {
 
   public Future<FoundEntry> find(Tree tree, String key) {
     long startSequence = metadataCache.currentSequence();
-    return locator
-        .find(tree, key)
-        .map(FileLocator.LocatedFile::toResponse)
+    var lookup =
+        TreePathMapper.isDirectoryKey(key)
+            ? locator.findMarker(tree, key)
+            : locator.find(tree, key).map(FileLocator.LocatedFile::toResponse);
+    return lookup
         .onSuccess(
             found -> metadataCache.update(startSequence, tree, found.entry(), found.unreachable()))
         .onFailure(cause -> evictIfNotFound(tree, key, cause))

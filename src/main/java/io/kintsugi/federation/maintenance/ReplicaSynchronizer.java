@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
@@ -10,6 +11,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -23,6 +25,7 @@ import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.maintenance.ReplicaHealPlan.SyncAction;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
+import io.kintsugi.federation.write.WriteIntentClient;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -48,6 +51,7 @@ public final class ReplicaSynchronizer {
   private final FileLocator locator;
   private final ReplicaVerifier replicaVerifier;
   private final FileSyncClient syncClient;
+  private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
   private final Map<String, ReplicaSyncProgress> passes = new HashMap<>();
 
@@ -59,7 +63,9 @@ public final class ReplicaSynchronizer {
       FileLocator locator,
       ReplicaVerifier replicaVerifier,
       FileSyncClient syncClient,
+      WriteIntentClient intents,
       KeyedSerialExecutor keyQueue) {
+    this.intents = intents;
     this.keyQueue = keyQueue;
     this.env = env;
     this.registry = registry;
@@ -189,6 +195,9 @@ public final class ReplicaSynchronizer {
             KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
       }
       var entry = entries.next();
+      if (entry.key().endsWith("/")) {
+        continue;
+      }
       var id = pass.tree.name() + "/" + entry.key();
       pass.keys++;
       if (isInSync(pass.tree, entry)) {
@@ -253,12 +262,31 @@ public final class ReplicaSynchronizer {
             return Future.succeededFuture();
           }
           var primary = versions.getFirst().primary();
+          var version = versions.getFirst().withObjects(found.objects());
           return resolveSha256(pass, primary)
+              .compose(sha256 -> pinEtag(pass.tree, key, version, sha256).map(sha256))
               .compose(sha256 ->
                   syncSources(
                       new KeySync(pass, key, primary, sha256, found.replicas()),
                       pass.tree.sources().iterator()));
         });
+  }
+
+  /// Records the ETag of a file if a copy could become its primary replica. The ETag would
+  /// otherwise follow the copy's modification time, which the backend may round or assign.
+  private Future<?> pinEtag(Tree tree, String key, FileContentVersion version, String sha256) {
+    var primary = version.primary().source();
+    boolean copyMayWin =
+        tree.conflicts() == ConflictPolicy.NEWEST
+            || tree.sources().stream()
+                .anyMatch(
+                    source -> !source.equals(primary) && source.priority() <= primary.priority());
+    if (!copyMayWin || (version.info() != null && version.objects().getFirst().sha256() != null)) {
+      return Future.succeededFuture();
+    }
+    var object = version.toObject(key, version.info());
+    return intents.saveObject(
+        tree, key, new TreeObject(key, object.info(), sha256, object.modifiedTimes(), false));
   }
 
   /// A key being synchronized, and the content that all its replicas should have.

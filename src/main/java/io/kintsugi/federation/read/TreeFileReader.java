@@ -19,6 +19,7 @@ import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
+import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -82,7 +83,25 @@ public final class TreeFileReader {
   }
 
   public Future<OpenedEntry> read(Tree tree, ReadEntry request) {
-    return read(tree, request, MAX_ATTEMPTS);
+    return TreePathMapper.isDirectoryKey(request.key())
+        ? readMarker(tree, request)
+        : read(tree, request, MAX_ATTEMPTS);
+  }
+
+  private Future<OpenedEntry> readMarker(Tree tree, ReadEntry request) {
+    return locator
+        .findMarker(tree, request.key())
+        .map(found -> {
+          var slice = request.range().resolve(0);
+          env.streams().connect(request.into()).end();
+          return new OpenedEntry(
+              found.entry(),
+              slice.offset(),
+              slice.lengthBytes(),
+              found.entry().originId(),
+              found.complete(),
+              found.unreachable());
+        });
   }
 
   /// Repeats the lookup if the file changed or was deleted before it could be opened.

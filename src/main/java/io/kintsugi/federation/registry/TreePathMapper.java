@@ -29,6 +29,11 @@ public final class TreePathMapper {
     return true;
   }
 
+  /// Returns whether the key is a valid directory path followed by `/`.
+  public static boolean isDirectoryKey(String key) {
+    return key.endsWith("/") && isValidKey(key.substring(0, key.length() - 1));
+  }
+
   public static String toPath(Source source, String key) {
     return source.path().isEmpty() ? key : source.path() + "/" + key;
   }

@@ -7,12 +7,11 @@ import io.kintsugi.contract.origin.OriginFileReadContract.GetPathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.federation.lookup.FileLocator;
-import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// Collects the attributes that a key and its directories have on the sources of a tree, so that a
@@ -25,15 +24,18 @@ final class CounterpartAttributes {
   /// Where sources differ, the preferred one wins. A replica whose attributes cannot be read counts
   /// as private.
   static Future<PathAttributes> load(
-      RuntimeEnvironment env, Tree tree, String key, FileLocator.ReplicaSet replicaSet) {
-    var holders = replicaSet.replicas().stream().map(FileReplica::source).toList();
+      RuntimeEnvironment env,
+      Tree tree,
+      String key,
+      List<Source> holders,
+      Map<String, String> unreachable) {
     if (tree.sources().size() == 1 || holders.size() == tree.sources().size()) {
       return Future.succeededFuture(PathAttributes.NONE);
     }
     var unreadable = new PathAttributes(Map.of(0, UserFileAttributes.OWNER_ONLY));
     var lookups =
         tree.sources().stream()
-            .filter(source -> !replicaSet.unreachable().containsKey(source.originId()))
+            .filter(source -> !unreachable.containsKey(source.originId()))
             .filter(source -> key.contains("/") || holders.contains(source))
             .sorted(Comparator.comparingInt(Source::priority))
             .map(source ->

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.core.FailureCode;
@@ -12,9 +13,11 @@ import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +37,13 @@ final class FanOutWriter {
 
   /// @param sealed the replicas that are complete and flushed
   /// @param failed the failure reason of each dropped origin, by origin id
-  record Result(FileHash hash, List<StagedReplica> sealed, Map<String, String> failed) {}
+  /// @param trailer the trailer of the input stream, or null
+  record Result(
+      FileHash hash,
+      String md5,
+      @Nullable String trailer,
+      List<StagedReplica> sealed,
+      Map<String, String> failed) {}
 
   private final RuntimeEnvironment env;
   private final ByteStreamSource input;
@@ -44,6 +53,7 @@ final class FanOutWriter {
   private final Map<String, String> failed = new LinkedHashMap<>();
   private final Map<StagedReplica, Long> stalledSince = new HashMap<>();
   private final FileContentDigest digest;
+  private final MessageDigest md5 = Digests.newDigest("MD5");
   private final Promise<Result> done = Promise.promise();
   private RuntimeEnvironment.Timer stallTimer = () -> false;
   private long forwardedBytes;
@@ -102,14 +112,14 @@ final class FanOutWriter {
       staged.sink().write(bytes).onFailure(cause -> drop(staged, KintsugiException.from(cause)));
     }
     if (bytes.length() <= MAX_INLINE_HASH_BYTES) {
-      digest.update(ZeroCopyBuffers.view(bytes));
+      hash(bytes);
       fetchWhenWritable();
       return;
     }
     hashing = true;
     env.compute(
             () -> {
-              digest.update(ZeroCopyBuffers.view(bytes));
+              hash(bytes);
               return true;
             })
         .onFailure(cause -> fail(KintsugiException.from(cause)))
@@ -121,6 +131,11 @@ final class FanOutWriter {
             fetchWhenWritable();
           }
         });
+  }
+
+  private void hash(Buffer bytes) {
+    digest.update(ZeroCopyBuffers.view(bytes));
+    md5.update(ZeroCopyBuffers.view(bytes));
   }
 
   private void fetchWhenWritable() {
@@ -213,7 +228,13 @@ final class FanOutWriter {
     Future.all(sealing)
         .onSuccess(_ -> {
           if (!isDone()) {
-            done.complete(new Result(digest.finish(), List.copyOf(active), failed));
+            done.complete(
+                new Result(
+                    digest.finish(),
+                    HexFormat.of().formatHex(md5.digest()),
+                    input.trailer(),
+                    List.copyOf(active),
+                    failed));
           }
         });
   }

@@ -38,6 +38,7 @@ public final class TreeFileDeleter {
   private final FileLocator locator;
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
+  private final TreeDirectoryWriter directories;
   private final TreeWriteMetrics metrics;
 
   public TreeFileDeleter(
@@ -45,7 +46,9 @@ public final class TreeFileDeleter {
       FileLocator locator,
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
+      TreeDirectoryWriter directories,
       TreeWriteMetrics metrics) {
+    this.directories = directories;
     this.env = env;
     this.locator = locator;
     this.intents = intents;
@@ -77,11 +80,15 @@ public final class TreeFileDeleter {
 
   private Future<DeletedEntry> deleteAndReport(Tree tree, DeleteEntry entry) {
     var key = entry.key();
-    if (!TreePathMapper.isValidKey(key)) {
+    boolean directory = TreePathMapper.isDirectoryKey(key);
+    if (!directory && !TreePathMapper.isValidKey(key)) {
       return Future.succeededFuture(new DeletedEntry(key, false, null, null, null));
     }
-    return keyQueue
-        .submit(tree.name() + "/" + key, () -> delete(tree, entry))
+    var deleted =
+        directory
+            ? directories.delete(tree, entry)
+            : keyQueue.submit(tree.name() + "/" + key, () -> delete(tree, entry));
+    return deleted
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -127,6 +134,9 @@ public final class TreeFileDeleter {
                 return removeReplicas(
                     intent, replicaSet, ConflictingReplicas.find(tree, replicaSet));
               })
+              .compose(_ ->
+                  directories.pruneParents(
+                      tree, key, replicaSet.replicas().stream().map(FileReplica::source).toList()))
               .map(_ -> {
                 metrics.recordDelete();
                 intents.publishChange(tree.name(), key, EntryChange.DELETED);
@@ -175,6 +185,7 @@ public final class TreeFileDeleter {
             intents.recordProgress(
                 intent,
                 TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths),
+                List.of(),
                 List.of(),
                 0));
   }

@@ -2,19 +2,26 @@ package io.kintsugi.federation.write;
 
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
+import io.kintsugi.contract.TreeWriteContract.UpdateEntry;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -36,6 +43,7 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -89,7 +97,12 @@ public final class TreeFileWriter {
         .compose(replicaSet -> {
           TreeWritePreconditions.requireCondition(
               request.condition(), tree, request.key(), replicaSet);
-          return CounterpartAttributes.load(env, tree, request.key(), replicaSet)
+          return CounterpartAttributes.load(
+                  env,
+                  tree,
+                  request.key(),
+                  replicaSet.replicas().stream().map(FileReplica::source).toList(),
+                  replicaSet.unreachable())
               .compose(counterpart -> new Stager(tree, request, replicaSet, counterpart).stage());
         })
         .compose(stagedReplicas ->
@@ -109,6 +122,54 @@ public final class TreeFileWriter {
           }
           body.cancel(failure);
         });
+  }
+
+  public Future<Entry> update(Tree tree, UpdateEntry request) {
+    TreeWritePreconditions.requireWritable(tree);
+    var key = request.key();
+    TreeWritePreconditions.requireValidKey(key);
+    return keyQueue.submit(
+        tree.name() + "/" + key,
+        () ->
+            locator
+                .findReplicas(tree, key)
+                .compose(replicaSet -> {
+                  TreeWritePreconditions.requireCondition(
+                      request.condition(), tree, key, replicaSet);
+                  var intent = replicaSet.intent();
+                  if (intent != null && intent.open()) {
+                    throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Another write to key " + key + " is in progress. Try again.",
+                        FailureReason.KEY_BUSY);
+                  }
+                  var visible = FileLocator.visibleVersions(tree, replicaSet, replicaSet.overlay());
+                  if (visible.versions().isEmpty()) {
+                    throw FileLocator.notFoundOrUnavailable(tree, key, visible.unreachable());
+                  }
+                  var version = visible.versions().getFirst();
+                  var object = version.toObject(key, request.info());
+                  if (!object.info().etag().equals(request.etag())) {
+                    throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Key " + key + " was replaced during the copy. Try again.",
+                        FailureReason.KEY_BUSY);
+                  }
+                  return intents
+                      .saveObject(tree, key, object)
+                      .map(_ -> {
+                        intents.publishChange(tree.name(), key, EntryChange.WRITTEN);
+                        return version.withObjects(List.of(object)).toEntry(key, null);
+                      });
+                }));
+  }
+
+  /// Adds the checksum that the gateway verified and sent as the trailer of the body, if any.
+  static ObjectInfo withChecksum(ObjectInfo info, @Nullable String trailer) {
+    var checksum = BodyChecksum.checksumOf(BodyChecksum.decode(trailer));
+    return checksum == null
+        ? info
+        : info.withHeaders(StoredHeaders.withChecksum(info.headers(), checksum));
   }
 
   static String formatReasons(Map<String, String> reasons) {
@@ -221,6 +282,7 @@ public final class TreeFileWriter {
     private final List<StagedReplica> stagedReplicas;
     private final Map<StagedReplica, Fingerprint> publishedFingerprints = new LinkedHashMap<>();
     private final Map<String, String> failed;
+    private final ObjectInfo info;
     private boolean outcomeUnknown;
 
     Publisher(Tree tree, PutEntry request, FanOutWriter.Result upload) {
@@ -229,6 +291,13 @@ public final class TreeFileWriter {
       this.upload = upload;
       stagedReplicas = new ArrayList<>(upload.sealed());
       failed = new TreeMap<>(upload.failed());
+      var metadata = request.info();
+      var etag = metadata == null || metadata.etag().isEmpty() ? upload.md5() : metadata.etag();
+      info =
+          withChecksum(
+              FileContentVersion.withContent(
+                  metadata, request.sizeBytes(), etag, env.clock().instant()),
+              upload.trailer());
     }
 
     Future<StoredEntry> publish() {
@@ -248,11 +317,7 @@ public final class TreeFileWriter {
                 .compose(_ -> intents.resolveLocations(tree, request.key(), replicaSet, targets))
                 .compose(locations ->
                     intents.recordWrite(
-                        tree,
-                        request.key(),
-                        upload.hash().sha256(),
-                        request.sizeBytes(),
-                        locations))
+                        tree, request.key(), upload.hash().sha256(), info, locations))
                 .compose(intent -> {
                   CrashPoint.TREE_WRITE_RECORDED.hit();
                   return publish(intent, replicaSet);
@@ -380,6 +445,7 @@ public final class TreeFileWriter {
           intent,
           TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths),
           written,
+          publishedFingerprints.values().stream().map(Fingerprint::modified).toList(),
           0);
     }
 
@@ -398,8 +464,12 @@ public final class TreeFileWriter {
         replicas.add(
             new FileReplica(staged.source(), sourceIndex, staged.path(), fingerprint, record));
       });
+      var object = new TreeObject(request.key(), info, upload.hash().sha256(), List.of(), false);
       var entry =
-          FileContentVersion.of(replicas, tree.conflicts()).getFirst().toEntry(request.key(), null);
+          FileContentVersion.of(replicas, tree.conflicts())
+              .getFirst()
+              .withObjects(List.of(object))
+              .toEntry(request.key(), null);
       var missing = new LinkedHashMap<>(replicaSet.unreachable());
       missing.putAll(failed);
       intents.publishChange(tree.name(), request.key(), EntryChange.WRITTEN);

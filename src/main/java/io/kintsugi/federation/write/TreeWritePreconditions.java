@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
@@ -52,8 +53,6 @@ final class TreeWritePreconditions {
   /// UNAVAILABLE if the key's state cannot be determined.
   static void requireCondition(
       WritePrecondition condition, Tree tree, String key, FileLocator.ReplicaSet replicaSet) {
-    var ifMatch = condition.ifMatch();
-    var ifNoneMatch = condition.ifNoneMatch();
     if (condition.equals(WritePrecondition.NONE)) {
       return;
     }
@@ -63,8 +62,16 @@ final class TreeWritePreconditions {
       throw FileLocator.originsUnavailable(
           tree, "Cannot determine whether " + key + " exists", replicaSet.unreachable());
     }
-    var entry =
-        visible.versions().isEmpty() ? null : visible.versions().getFirst().toEntry(key, null);
+    requireCondition(
+        condition,
+        key,
+        visible.versions().isEmpty() ? null : visible.versions().getFirst().toEntry(key, null));
+  }
+
+  /// @param entry null if the key does not exist
+  static void requireCondition(WritePrecondition condition, String key, @Nullable Entry entry) {
+    var ifMatch = condition.ifMatch();
+    var ifNoneMatch = condition.ifNoneMatch();
     var etag = entry == null ? null : entry.etag();
     boolean satisfied =
         (ifMatch == null || (etag != null && (ifMatch.equals("*") || ifMatch.equals(etag))))

@@ -11,6 +11,9 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.SaveTreeObject;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
@@ -19,9 +22,11 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
+import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
@@ -56,13 +61,13 @@ public final class WriteIntentClient {
   }
 
   Future<WriteIntent> recordWrite(
-      Tree tree, String key, String sha256, long sizeBytes, List<PendingReplica> locations) {
-    return create(tree, key, IntentKind.WRITTEN, sha256, sizeBytes, true, locations);
+      Tree tree, String key, String sha256, ObjectInfo info, List<PendingReplica> locations) {
+    return create(tree, key, IntentKind.WRITTEN, sha256, info, true, locations);
   }
 
   /// Records a tombstone. From then on the key counts as deleted, whatever the origins contain.
   Future<WriteIntent> recordDelete(Tree tree, String key, List<PendingReplica> locations) {
-    return create(tree, key, IntentKind.DELETED, null, 0, false, locations);
+    return create(tree, key, IntentKind.DELETED, null, null, false, locations);
   }
 
   private Future<WriteIntent> create(
@@ -70,7 +75,7 @@ public final class WriteIntentClient {
       String key,
       IntentKind kind,
       @Nullable String sha256,
-      long sizeBytes,
+      @Nullable ObjectInfo info,
       boolean open,
       List<PendingReplica> locations) {
     var hex = HexFormat.of();
@@ -84,12 +89,13 @@ public final class WriteIntentClient {
                 key,
                 kind,
                 sha256,
-                sizeBytes,
+                info == null ? 0 : info.sizeBytes(),
                 open,
                 locations,
                 env.node(),
                 env.processId(),
-                env.epoch()));
+                env.epoch(),
+                info));
   }
 
   /// Stores the locations that remain to be updated, or completes the intent if there are none.
@@ -97,6 +103,7 @@ public final class WriteIntentClient {
       WriteIntent intent,
       List<PendingReplica> remaining,
       List<SaveFileRecord> written,
+      List<Instant> publishedTimes,
       long retryDelayMillis) {
     var call =
         remaining.isEmpty()
@@ -106,7 +113,21 @@ public final class WriteIntentClient {
         .request(
             call,
             new UpdateWriteIntent(
-                intent.id(), intent.tree(), intent.key(), remaining, written, retryDelayMillis));
+                intent.id(),
+                intent.tree(),
+                intent.key(),
+                remaining,
+                written,
+                publishedTimes,
+                retryDelayMillis));
+  }
+
+  /// Replaces the metadata of a key, or removes it if `object` is null.
+  public Future<EmptyResponse> saveObject(Tree tree, String key, @Nullable TreeObject object) {
+    return env.bus()
+        .request(
+            CatalogTreeObjectContract.SAVE_TREE_OBJECT,
+            new SaveTreeObject(tree.name(), key, object, env.epoch()));
   }
 
   Future<EmptyResponse> undo(WriteIntent intent) {

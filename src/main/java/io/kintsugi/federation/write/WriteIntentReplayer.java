@@ -51,6 +51,7 @@ public final class WriteIntentReplayer {
   private final FileLocator locator;
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
+  private final TreeDirectoryWriter directories;
   private final TreeWriteMetrics metrics;
   private boolean busy;
   private boolean rerunRequested;
@@ -63,7 +64,9 @@ public final class WriteIntentReplayer {
       FileLocator locator,
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
+      TreeDirectoryWriter directories,
       TreeWriteMetrics metrics) {
+    this.directories = directories;
     this.env = env;
     this.registry = registry;
     this.origins = origins;
@@ -217,8 +220,12 @@ public final class WriteIntentReplayer {
         if (remaining.equals(intent.pendingReplicas()) && !intent.open()) {
           return Future.succeededFuture();
         }
+        var publishedTimes =
+            currentReplicas(intent, replicaSet).stream()
+                .map(copy -> copy.fingerprint().modified())
+                .toList();
         return intents
-            .recordProgress(intent, remaining, written, RETRY_DELAY.toMillis())
+            .recordProgress(intent, remaining, written, publishedTimes, RETRY_DELAY.toMillis())
             .map(_ -> {
               if (remaining.isEmpty()) {
                 LOG.info(
@@ -254,6 +261,7 @@ public final class WriteIntentReplayer {
       var applied =
           intent.kind() == IntentKind.DELETED
               ? SupersededFileHandler.remove(env, copy, quarantine)
+                  .compose(_ -> directories.pruneParents(tree, intent.key(), List.of(source)))
               : replace(source, copy, quarantine);
       return applied
           .onSuccess(_ -> metrics.recordReplay())

@@ -59,6 +59,15 @@ public final class FileLister {
 
   public FileLister(FileOrigin origin) {
     this.origin = origin;
+    origin.env().every(WALKER_TTL, origin.pager()::evictExpired);
+  }
+
+  /// An object store returns sorted pages itself.
+  private StorageDriver.Page readDirectory(String directory, String after, int limit)
+      throws DriverException {
+    return origin.hasDirectories()
+        ? origin.pager().list(directory, after, limit)
+        : origin.driver().list(directory, after, limit);
   }
 
   public Future<FilePage> list(ListFiles request) {
@@ -139,7 +148,7 @@ public final class FileLister {
     var after = validPrefix(request.after());
     var prefix = directory.isEmpty() ? "" : directory + "/";
     return DirectoryWalker.skippingUnreadable(
-        origin.driver(), directory, after.isEmpty() ? "" : prefix + after);
+        origin.driver(), this::readDirectory, directory, after.isEmpty() ? "" : prefix + after);
   }
 
   /// Returns the path up to its first invalid segment.
@@ -166,6 +175,7 @@ public final class FileLister {
     int prefixLength = request.directory().isEmpty() ? 0 : request.directory().length() + 1;
     var files = new ArrayList<ListedFile>();
     var unreadable = new ArrayList<UnreadablePath>();
+    var skipped = new ArrayList<String>();
     DirectoryWalker.@Nullable UnreadablePath ioError = null;
     var next = request.after();
     for (int i = 0;
@@ -173,58 +183,111 @@ public final class FileLister {
         i++) {
       @Nullable DirectoryWalker restarted = null;
       var batch = walker.next(request.max() - files.size());
-      for (var found : batch.entries()) {
+      var entries = batch.entries();
+      for (int index = 0; index < entries.size(); index++) {
+        var found = entries.get(index);
         next = found.cursor().substring(prefixLength);
         if (UserFilePaths.isReserved(found.cursor())) {
           restarted =
               DirectoryWalker.skippingUnreadable(
-                  origin.driver(), request.directory(), UserFilePaths.cursorAfter(found.cursor()));
+                  origin.driver(),
+                  this::readDirectory,
+                  request.directory(),
+                  UserFilePaths.cursorAfter(found.cursor()));
           break;
         }
-        if (found.entry().kind() == StorageDriver.Kind.FILE) {
-          files.add(new ListedFile(next, FileStat.fingerprint(found.entry())));
+        if (found.entry().kind() != StorageDriver.Kind.DIRECTORY) {
+          addFile(request, next, found.entry(), files, skipped);
+        } else if (request.describeDirectories()) {
+          boolean hasChild =
+              index + 1 < entries.size()
+                  && entries.get(index + 1).cursor().startsWith(found.cursor());
+          files.add(describeDirectory(next, found.path(), found.entry(), hasChild));
         }
       }
-      for (var skipped : batch.unreadable()) {
+      for (var failed : batch.unreadable()) {
         // The walker that restarts after a reserved directory will report later paths again.
-        boolean willRevisit = restarted != null && Utf8Order.compare(skipped.path(), next) > 0;
+        boolean willRevisit = restarted != null && Utf8Order.compare(failed.path(), next) > 0;
         if (!willRevisit
-            && !UserFilePaths.isReserved(skipped.path())
-            && !isProtectedLostAndFound(skipped.error())) {
+            && !UserFilePaths.isReserved(failed.path())
+            && !isProtectedLostAndFound(failed.error())) {
           unreadable.add(
-              new UnreadablePath(
-                  skipped.path().substring(prefixLength), skipped.error().describe()));
-          ioError = skipped.error() instanceof DriverError.Io ? skipped : ioError;
+              new UnreadablePath(failed.path().substring(prefixLength), failed.error().describe()));
+          ioError = failed.error() instanceof DriverError.Io ? failed : ioError;
         }
       }
       if (restarted != null) {
         walker = restarted;
       } else if (batch.end()) {
-        return new WalkResult(new FilePage(files, null, unreadable), null, ioError);
+        return new WalkResult(toPage(request, files, null, unreadable, skipped), null, ioError);
       }
     }
-    return new WalkResult(new FilePage(files, next, unreadable), walker, ioError);
+    return new WalkResult(toPage(request, files, next, unreadable, skipped), walker, ioError);
   }
 
   private FilePage listChildren(ListFiles request) throws DriverException {
     FileStat.requireDirectory(origin, request.directory());
-    var page =
-        origin.driver().list(request.directory(), validPrefix(request.after()), request.max());
+    var page = readDirectory(request.directory(), validPrefix(request.after()), request.max());
     var files = new ArrayList<ListedFile>();
     var unreadable = new ArrayList<UnreadablePath>();
+    var skipped = new ArrayList<String>();
     for (var entry : page.entries()) {
       if (request.directory().isEmpty() && UserFilePaths.isReserved(entry.name())) {
         continue;
       }
       switch (entry.kind()) {
-        case FILE -> files.add(new ListedFile(entry.name(), FileStat.fingerprint(entry)));
+        case FILE, OTHER -> addFile(request, entry.name(), entry, files, skipped);
         case DIRECTORY -> files.add(new ListedFile(entry.name() + "/", null));
-        case OTHER -> {}
         case UNREADABLE ->
             unreadable.add(new UnreadablePath(entry.name(), "its attributes cannot be read"));
       }
     }
-    return new FilePage(files, page.next(), unreadable);
+    return toPage(request, files, page.next(), unreadable, skipped);
+  }
+
+  /// Adds a file or a followed link to `files`, and any other link or special file to `skipped`.
+  private void addFile(
+      ListFiles request,
+      String name,
+      StorageDriver.Entry entry,
+      List<ListedFile> files,
+      List<String> skipped)
+      throws DriverException {
+    if (entry.kind() == StorageDriver.Kind.FILE) {
+      files.add(new ListedFile(name, FileStat.fingerprint(entry)));
+    } else if (entry.kind() == StorageDriver.Kind.OTHER) {
+      var path = request.directory().isEmpty() ? name : request.directory() + "/" + name;
+      var target = FileStat.findLinkTarget(origin, path, request.requiredDirectory());
+      if (target == null) {
+        skipped.add(name);
+      } else {
+        files.add(new ListedFile(name, target));
+      }
+    }
+  }
+
+  private ListedFile describeDirectory(
+      String name, String path, StorageDriver.Entry entry, boolean hasChild)
+      throws DriverException {
+    boolean empty =
+        !hasChild && !path.equals(LOST_AND_FOUND) && FileStat.isEmptyDirectory(origin, path);
+    return new ListedFile(name, FileStat.fingerprint(entry), empty);
+  }
+
+  private FilePage toPage(
+      ListFiles request,
+      List<ListedFile> files,
+      @Nullable String next,
+      List<UnreadablePath> unreadable,
+      List<String> skipped)
+      throws DriverException {
+    var path = request.directory();
+    if (request.describeDirectories()
+        && request.after().isEmpty()
+        && !path.equals(request.requiredDirectory())) {
+      files.addFirst(describeDirectory("", path, origin.driver().stat(path), !files.isEmpty()));
+    }
+    return new FilePage(files, next, unreadable, skipped);
   }
 
   /// Returns the fingerprint of a file without opening it.
@@ -245,7 +308,9 @@ public final class FileLister {
         () ->
             origin
                 .awaitPendingChanges(path)
-                .compose(_ -> origin.runChecked(() -> FileStat.fingerprint(origin, path)))
+                .compose(_ ->
+                    origin.runChecked(
+                        () -> FileStat.fingerprint(origin, path, request.requiredDirectory())))
                 .onSuccess(_ ->
                     origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
                 .map(FoundFile::new)

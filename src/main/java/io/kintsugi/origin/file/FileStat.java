@@ -5,17 +5,19 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.FileFingerprint;
+import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Metadata operations on user files. Reserved names count as missing, as do paths through symbolic
-/// links, which could escape the root. Methods that throw [DriverException] block.
+/// Metadata operations on user files. Reserved names count as missing, as do paths through links to
+/// directories, which could escape the root. Methods that throw [DriverException] block.
 public final class FileStat {
   private static final Logger LOG = LoggerFactory.getLogger(FileStat.class);
 
@@ -25,8 +27,14 @@ public final class FileStat {
     return new Fingerprint(entry.sizeBytes(), entry.modified(), entry.tag());
   }
 
-  /// Fails with [DriverError.NotFound] unless the path is a regular file reached without links.
+  /// Fails with [DriverError.NotFound] unless the path is a regular file or a link to one.
   public static Fingerprint fingerprint(FileOrigin origin, String path) throws DriverException {
+    return fingerprint(origin, path, "");
+  }
+
+  /// @param boundary the directory that a link must not lead out of
+  static Fingerprint fingerprint(FileOrigin origin, String path, String boundary)
+      throws DriverException {
     if (UserFilePaths.isHidden(path)) {
       throw new DriverException(new DriverError.NotFound(path));
     }
@@ -34,10 +42,41 @@ public final class FileStat {
       requireParentDirectories(origin.driver(), path);
     }
     var entry = origin.driver().stat(path);
+    if (entry.kind() == StorageDriver.Kind.OTHER) {
+      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary));
+    }
     if (entry.kind() != StorageDriver.Kind.FILE) {
       throw new DriverException(new DriverError.NotFound(path));
     }
     return fingerprint(entry);
+  }
+
+  /// Returns the file below `boundary` that a link leads to, or null.
+  static @Nullable Fingerprint findLinkTarget(FileOrigin origin, String path, String boundary)
+      throws DriverException {
+    try {
+      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary));
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+        return null;
+      }
+      throw e;
+    }
+  }
+
+  /// Returns whether a real directory is known to contain nothing, not even a temporary file.
+  static boolean isEmptyDirectory(FileOrigin origin, String directory) throws DriverException {
+    try {
+      // The first test bounds the memory of the second.
+      return origin.hasDirectories()
+          && origin.driver().list(directory, "", 1).entries().isEmpty()
+          && origin.driver().list(directory).isEmpty();
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   private static void requireParentDirectories(StorageDriver driver, String path)

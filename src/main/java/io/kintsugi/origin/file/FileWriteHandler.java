@@ -61,6 +61,14 @@ public final class FileWriteHandler {
     bus.handle(OriginFileWriteContract.DISCARD_FILE.at(id), this::discard);
     bus.handle(OriginFileWriteContract.QUARANTINE_FILE.at(id), this::quarantine);
     bus.handle(OriginFileWriteContract.REMOVE_FILE.at(id), this::remove);
+    var directories = new DirectoryWriteHandler(origin);
+    bus.handle(
+        OriginFileWriteContract.CREATE_DIRECTORY.at(id),
+        request -> {
+          stagedFiles.values().forEach(staged -> staged.keepDirectory(request.path()));
+          return directories.create(request);
+        });
+    bus.handle(OriginFileWriteContract.REMOVE_DIRECTORY.at(id), directories::remove);
     origin.env().every(EXPIRY_CHECK_INTERVAL, this::abortIdleFiles);
   }
 
@@ -77,7 +85,7 @@ public final class FileWriteHandler {
         origin.runCheckedWrite(
             () -> {
               requireSpace(request, reservedBytes);
-              return StagedFile.open(origin, request);
+              return origin.withDirectoriesPinned(() -> StagedFile.open(origin, request));
             },
             origin::closeAsync);
     openingBytes += request.sizeBytes();
@@ -214,24 +222,27 @@ public final class FileWriteHandler {
     return origin.runFenced(
         request.path(),
         request.epoch(),
-        () -> {
-          var current = currentFingerprint(request.path());
-          if (current == null) {
-            return new EmptyResponse();
-          }
-          if (!current.equals(request.fingerprint())) {
-            throw FileStat.fileChanged(origin, request.path());
-          }
-          if (moveToQuarantine) {
-            FileQuarantine.move(origin, request.path());
-          } else {
-            origin.driver().remove(request.path());
-          }
-          if (origin.hasDirectories()) {
-            origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
-          }
-          return new EmptyResponse();
-        });
+        () -> origin.withDirectoriesPinned(() -> removeIfUnchanged(request, moveToQuarantine)));
+  }
+
+  private EmptyResponse removeIfUnchanged(RemoveFile request, boolean moveToQuarantine)
+      throws DriverException {
+    var current = currentFingerprint(request.path());
+    if (current == null) {
+      return new EmptyResponse();
+    }
+    if (!current.equals(request.fingerprint())) {
+      throw FileStat.fileChanged(origin, request.path());
+    }
+    if (moveToQuarantine) {
+      FileQuarantine.move(origin, request.path());
+    } else {
+      origin.driver().remove(request.path());
+    }
+    if (origin.hasDirectories()) {
+      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+    }
+    return new EmptyResponse();
   }
 
   private void abortIdleFiles() {

@@ -15,8 +15,8 @@ import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -74,7 +74,7 @@ final class StagedFile {
 
   /// Fails with CONFLICT if the path or a parent exists with the wrong type. Blocks.
   static TempFile open(FileOrigin origin, BeginFile request) throws DriverException {
-    var createdDirectories = new ArrayList<String>();
+    var createdDirectories = new CopyOnWriteArrayList<String>();
     try {
       return new TempFile(
           origin.driver(), create(origin, request, createdDirectories), createdDirectories);
@@ -89,17 +89,9 @@ final class StagedFile {
       throws DriverException {
     var path = request.path();
     var inheritance = inheritance(request);
-    var requiredDirectory = request.requiredDirectory();
-    FileStat.requireAvailableDirectory(origin, requiredDirectory);
-    int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
-    for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
-      var directory = path.substring(0, slash);
-      if (createDirectory(origin, directory, inheritance)) {
-        createdDirectories.addFirst(directory);
-      }
-    }
+    createParents(origin, request.requiredDirectory(), inheritance, createdDirectories);
     if (origin.hasDirectories()) {
-      requireNoDirectory(origin, path);
+      requireNoDirectory(origin, path, request.requiredDirectory());
     }
     try {
       var driver = origin.driver();
@@ -111,6 +103,24 @@ final class StagedFile {
         throw pathConflict(origin, path + " is a directory", FailureReason.KEY_IS_DIRECTORY);
       }
       throw e;
+    }
+  }
+
+  /// Creates the missing directories on the path and adds them to `created`, deepest first. Blocks.
+  static void createParents(
+      FileOrigin origin,
+      String requiredDirectory,
+      AttributeInheritance inheritance,
+      List<String> created)
+      throws DriverException {
+    FileStat.requireAvailableDirectory(origin, requiredDirectory);
+    var path = inheritance.path();
+    int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
+    for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
+      var directory = path.substring(0, slash);
+      if (createDirectory(origin, directory, inheritance)) {
+        created.addFirst(directory);
+      }
     }
   }
 
@@ -158,9 +168,11 @@ final class StagedFile {
     throw pathConflict(origin, directory + " is not a directory", FailureReason.PARENT_IS_FILE);
   }
 
-  private static void requireNoDirectory(FileOrigin origin, String path) throws DriverException {
+  private static void requireNoDirectory(FileOrigin origin, String path, String boundary)
+      throws DriverException {
     try {
-      if (origin.driver().stat(path).kind() != StorageDriver.Kind.FILE) {
+      if (origin.driver().stat(path).kind() != StorageDriver.Kind.FILE
+          && FileStat.findLinkTarget(origin, path, boundary) == null) {
         throw pathConflict(
             origin, path + " is a directory or a symbolic link", FailureReason.KEY_IS_DIRECTORY);
       }
@@ -169,6 +181,11 @@ final class StagedFile {
         throw e;
       }
     }
+  }
+
+  /// Keeps a directory that was created for this file even if the file is aborted.
+  void keepDirectory(String directory) {
+    tempFile.createdDirectories().remove(directory);
   }
 
   String path() {

@@ -18,8 +18,10 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.origin.file.DirectoryPager;
 import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.file.SyncedDirectoryCache;
+import io.kintsugi.origin.file.UserFilePaths;
 import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.IoOperationType;
 import io.vertx.core.Context;
@@ -27,6 +29,8 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,6 +50,8 @@ public final class FileOrigin extends AbstractOrigin {
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
   private boolean written;
   private final SyncedDirectoryCache directories;
+  private final DirectoryPager pager;
+  private final ReadWriteLock directoryLock = new ReentrantReadWriteLock();
   private final KeyedSerialExecutor pathQueues = new KeyedSerialExecutor();
   private MarkerState rootState = MarkerState.UNREADABLE;
 
@@ -60,11 +66,39 @@ public final class FileOrigin extends AbstractOrigin {
       Consumer<OriginState> listener) {
     super(context, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
+    pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = config.checkTimeout();
   }
 
   public SyncedDirectoryCache directories() {
     return directories;
+  }
+
+  public DirectoryPager pager() {
+    return pager;
+  }
+
+  /// Runs a task during which no empty directory is removed. Blocks.
+  public <T> T withDirectoriesPinned(IoTask<T> task) throws DriverException {
+    directoryLock.readLock().lock();
+    try {
+      return task.call();
+    } finally {
+      directoryLock.readLock().unlock();
+    }
+  }
+
+  /// Durably removes a directory. Fails unless it is empty. Blocks.
+  public void removeDirectory(String directory) throws DriverException {
+    directoryLock.writeLock().lock();
+    try {
+      driver.removeDirectory(directory);
+    } finally {
+      directoryLock.writeLock().unlock();
+    }
+    if (hasDirectories()) {
+      driver.flushDirectory(UserFilePaths.parent(directory));
+    }
   }
 
   /// Returns whether the backend has real directories, and therefore possibly symbolic links.
@@ -252,7 +286,11 @@ public final class FileOrigin extends AbstractOrigin {
   /// nothing.
   public <T> Future<T> runFenced(String path, long epoch, IoTask<T> task) {
     return pathQueues.submit(
-        path, () -> requireEpoch(path, epoch).compose(_ -> runCheckedWrite(task, _ -> {})));
+        path,
+        () ->
+            requireEpoch(path, epoch)
+                .compose(_ -> runCheckedWrite(task, _ -> {}))
+                .andThen(_ -> pager.recordChange(path)));
   }
 
   private Future<?> requireEpoch(String path, long epoch) {

@@ -77,12 +77,13 @@ final class FileSyncAttempt {
     var basePath = base.reused() ? path : null;
     return origin
         .runChecked(
-            () -> {
-              createDirectories();
-              var driver = origin.driver();
-              return inheritance.protect(
-                  origin, driver.createAssembling(path, basePath, chunkIndex().sizeBytes()));
-            },
+            () ->
+                origin.withDirectoriesPinned(() -> {
+                  createDirectories();
+                  var driver = origin.driver();
+                  return inheritance.protect(
+                      origin, driver.createAssembling(path, basePath, chunkIndex().sizeBytes()));
+                }),
             origin::closeAsync)
         .compose(file ->
             applyDelta(file, pieces, observer)

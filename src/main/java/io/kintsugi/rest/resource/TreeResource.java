@@ -161,6 +161,7 @@ public final class TreeResource {
         .put("files", files)
         .put("common_prefixes", new JsonArray(page.commonPrefixes()))
         .put("next", page.next())
+        .put("skipped", new JsonArray(page.skipped()))
         .mergeIn(completeness(page.unreachable()))
         .put("as_of", ResponseEnvelope.timeOrNull(page.asOf()));
   }

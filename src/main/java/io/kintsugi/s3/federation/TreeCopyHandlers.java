@@ -2,18 +2,23 @@ package io.kintsugi.s3.federation;
 
 import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeWriteContract;
+import io.kintsugi.contract.TreeWriteContract.UpdateEntry;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.NewVersionAttributes;
 import io.kintsugi.s3.handler.ObjectSource;
@@ -31,6 +36,7 @@ import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -72,7 +78,10 @@ public final class TreeCopyHandlers {
     boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     var source = copy.source();
     boolean selfCopy = source.bucket().equals(copy.bucket()) && source.key().equals(copy.key());
-    if (selfCopy && !replacesMetadata) {
+    if (selfCopy
+        && !replacesMetadata
+        && !CopyHandlers.changesSettings(head)
+        && source.versionId() == null) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
           "This copy request is illegal because it is trying to copy an object to itself.");
@@ -80,8 +89,8 @@ public final class TreeCopyHandlers {
     var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
     var options = ObjectHeaders.parseCopyOptions(head);
     var copied =
-        selfCopy
-            ? copyOntoItself(context, copy)
+        selfCopy && !copy.key().endsWith("/") && options.checksumAlgorithm() == null
+            ? replaceMetadata(context, copy, info)
             : transfer(
                 context,
                 source,
@@ -94,14 +103,50 @@ public final class TreeCopyHandlers {
             ChecksumHeaders.writeObject(result.toXml("CopyObjectResult"), result.checksum())));
   }
 
-  /// A self-copy would only change metadata, which files do not have, so nothing is written.
-  private Future<CopyResult> copyOntoItself(S3RequestContext context, S3Operation.CopyObject copy) {
-    TreeWriteHandlers.flagDiscardedMetadata(context);
+  /// Copies a file onto itself without rewriting it.
+  private Future<CopyResult> replaceMetadata(
+      S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo replacement) {
+    var head = context.head();
     return new TreeObjectSource(env)
         .head(
             context.exchange(),
-            new S3Operation.GetObject(copy.bucket(), copy.key(), null, null, true))
-        .map(found -> new CopyResult(found.info().etag(), found.info().created(), null));
+            new S3Operation.GetObject(
+                copy.bucket(), copy.key(), copy.source().versionId(), null, true))
+        .compose(found -> {
+          var source = found.info();
+          if (ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX).evaluate(source)
+              != ReadPreconditions.Result.PROCEED) {
+            throw S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED);
+          }
+          var info = targetInfo(head, source, replacement);
+          var headers =
+              StoredHeaders.withChecksum(
+                  info.headers(), ObjectChecksum.fromHeaders(source.headers()));
+          return env.bus()
+              .request(
+                  TreeWriteContract.UPDATE_ENTRY,
+                  new UpdateEntry(
+                      copy.bucket(),
+                      copy.key(),
+                      source.etag(),
+                      ReadPreconditions.parseWriteCondition(head),
+                      info.withHeaders(headers)));
+        })
+        .map(TreeCopyHandlers::toResult);
+  }
+
+  /// Returns the metadata of a copy. Its ETag is empty, because it is computed when it is written.
+  private static ObjectInfo targetInfo(
+      S3RequestHead head, ObjectInfo source, @Nullable ObjectInfo replacement) {
+    var info = replacement == null ? source : replacement;
+    var headers = ObjectHeaders.parseCopyOptions(head).targetHeaders(source, replacement);
+    return new ObjectInfo(
+        source.sizeBytes(), "", info.contentType(), headers, info.metadata(), info.created());
+  }
+
+  private static CopyResult toResult(Entry entry) {
+    var info = TreeObjectSource.toObjectInfo(entry);
+    return new CopyResult(info.etag(), info.created(), ObjectChecksum.fromHeaders(info.headers()));
   }
 
   private Future<CopyResult> writeTarget(
@@ -113,9 +158,13 @@ public final class TreeCopyHandlers {
     var condition = ReadPreconditions.parseWriteCondition(context.head());
     if (federatedBuckets.contains(copy.bucket())) {
       return writeHandlers
-          .send(sink, copy.bucket(), copy.key(), opened.lengthBytes(), condition)
-          .map(stored ->
-              new CopyResult(stored.entry().etag(), stored.entry().fingerprint().modified(), null));
+          .send(
+              sink,
+              copy.bucket(),
+              copy.key(),
+              targetInfo(context.head(), opened.info(), info),
+              condition)
+          .map(stored -> toResult(stored.entry()));
     }
     var targetInfo = info == null ? opened.info() : info;
     var encryption = RequestEncryption.forNewObject(context);

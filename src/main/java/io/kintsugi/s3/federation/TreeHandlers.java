@@ -83,10 +83,9 @@ public final class TreeHandlers {
       case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.GetObject get -> getHandlers.get(context, get);
       case S3Operation.GetObjectAttributes get -> getHandlers.getAttributes(context, get);
-      case S3Operation.ListObjectVersions _, S3Operation.ListUploads _ ->
-          throw S3GatewayException.of(
-              S3ErrorCode.NOT_IMPLEMENTED,
-              "Federated buckets do not support listing versions or uploads.");
+      case S3Operation.ListObjectVersions list ->
+          new TreeObjectSource(env).listVersions(context.exchange(), list);
+      case S3Operation.ListUploads list -> multipartHandlers.listUploads(context, list);
       case S3Operation.PutObject put -> writeHandlers.put(context, put);
       case S3Operation.CopyObject copy -> copyHandlers.copyObject(context, copy);
       case S3Operation.DeleteObject delete -> writeHandlers.delete(context, delete);
@@ -98,11 +97,18 @@ public final class TreeHandlers {
       case S3Operation.CompleteUpload complete -> multipartHandlers.complete(context, complete);
       case S3Operation.AbortUpload abort -> multipartHandlers.abort(context, abort);
       case S3Operation.ListParts list -> multipartHandlers.listParts(context, list);
+      case S3Operation.DeleteBucket(var bucket) ->
+          throw S3GatewayException.of(
+              S3ErrorCode.NOT_IMPLEMENTED,
+              "A federated bucket cannot be deleted through S3. Run 'kintsugi trees remove "
+                  + bucket
+                  + "'.");
       case S3Operation.CreateBucket _ ->
           throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
       default ->
           throw S3GatewayException.of(
-              S3ErrorCode.ACCESS_DENIED, "This operation is not supported on federated buckets.");
+              S3ErrorCode.NOT_IMPLEMENTED,
+              operation.getClass().getSimpleName() + " is not supported on federated buckets.");
     };
   }
 

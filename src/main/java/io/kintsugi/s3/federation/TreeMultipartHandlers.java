@@ -9,6 +9,8 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -73,7 +75,7 @@ public final class TreeMultipartHandlers {
 
   Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
     ObjectHeaders.rejectUnsupported(context.head());
-    TreeWriteHandlers.flagDiscardedMetadata(context);
+
     var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
     var request =
         new CatalogMultipartContract.CreateUpload(
@@ -122,6 +124,45 @@ public final class TreeMultipartHandlers {
   Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
     return multipartHandlers.listParts(
         context, list, STAGING_BUCKET, stagingKey(list.bucket(), list.key()));
+  }
+
+  Future<Void> listUploads(S3RequestContext context, S3Operation.ListUploads list) {
+    var root = list.bucket() + "/";
+    var marker = list.keyMarker();
+    var request =
+        new CatalogMultipartContract.ListUploads(
+            STAGING_BUCKET,
+            root + list.listOptions().prefix(),
+            marker == null ? null : root + marker,
+            marker == null ? null : list.uploadIdMarker(),
+            list.listOptions().max());
+    return env.bus()
+        .request(CatalogMultipartContract.LIST_UPLOADS, request)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureReason.BUCKET)
+                ? Future.succeededFuture(new UploadPage(List.of(), false))
+                : Future.failedFuture(cause))
+        .onSuccess(page -> {
+          var uploads =
+              page.uploads().stream()
+                  .map(upload ->
+                      new Upload(
+                          upload.uploadId(),
+                          list.bucket(),
+                          upload.key().substring(root.length()),
+                          upload.info(),
+                          upload.created()))
+                  .toList();
+          context
+              .exchange()
+              .respond(
+                  200,
+                  MultipartHandlers.toXml(
+                      list,
+                      new UploadPage(uploads, page.truncated()),
+                      context.exchange().access().rules()));
+        })
+        .mapEmpty();
   }
 
   /// Completes the upload. After a failure the staged data remains, so the client can retry.
@@ -177,7 +218,7 @@ public final class TreeMultipartHandlers {
               null,
               sink ->
                   writeHandlers.send(
-                      sink, complete.bucket(), complete.key(), opened.lengthBytes(), condition));
+                      sink, complete.bucket(), complete.key(), opened.info(), condition));
         })
         .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }

@@ -11,10 +11,12 @@ import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.handler.ObjectSource;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
+import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
@@ -26,11 +28,16 @@ import org.jspecify.annotations.Nullable;
 
 /// Presents the files of a federated bucket as objects. The ETag serves as the version id.
 record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
+  private static final String NULL_VERSION = "null";
+
   /// Indicates whether all origins of the bucket responded.
   static final String COMPLETE_HEADER = "x-kintsugi-complete";
 
   /// The time of the last known state, when the current state is unavailable.
   static final String AS_OF_HEADER = "x-kintsugi-as-of";
+
+  /// The number of special files and unfollowed links that a listing page omits.
+  static final String SKIPPED_HEADER = "x-kintsugi-skipped";
 
   static final String UNREACHABLE_ORIGINS_HEADER = "x-kintsugi-unreachable-origins";
 
@@ -73,7 +80,7 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
   }
 
   static void requireNoVersion(@Nullable String versionId) {
-    if (versionId != null && !versionId.equals("null")) {
+    if (versionId != null && !versionId.equals(NULL_VERSION)) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_VERSION);
     }
   }
@@ -90,12 +97,13 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
   }
 
   static ObjectInfo toObjectInfo(Entry entry) {
+    var info = entry.info();
     return new ObjectInfo(
         entry.fingerprint().sizeBytes(),
         entry.etag(),
-        null,
-        Map.of(),
-        Map.of(),
+        info == null ? null : info.contentType(),
+        info == null ? Map.of() : info.headers(),
+        info == null ? Map.of() : info.metadata(),
         entry.fingerprint().modified());
   }
 
@@ -117,8 +125,42 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
           if (page.asOf() != null) {
             exchange.addResponseHeader(AS_OF_HEADER, HttpHeaderFormat.formatDate(page.asOf()));
           }
+          if (!page.skipped().isEmpty()) {
+            exchange.addResponseHeader(SKIPPED_HEADER, Integer.toString(page.skipped().size()));
+          }
           return toObjectPage(page);
         });
+  }
+
+  /// Lists every key as its only version, `null`.
+  Future<Void> listVersions(S3Exchange exchange, S3Operation.ListObjectVersions list) {
+    requireNoVersion(list.versionMarker());
+    return list(exchange, list.bucket(), list.listOptions(), list.keyMarker())
+        .onSuccess(page -> {
+          var versions =
+              page.objects().stream()
+                  .map(object ->
+                      new CatalogContract.ListedVersion(
+                          object.key(),
+                          NULL_VERSION,
+                          true,
+                          false,
+                          object.sizeBytes(),
+                          object.etag(),
+                          object.created(),
+                          object.storageClass(),
+                          null))
+                  .toList();
+          var next = page.nextAfter();
+          exchange.respond(
+              200,
+              ListResponseWriter.writeVersions(
+                  list,
+                  new CatalogContract.VersionPage(
+                      versions, page.commonPrefixes(), next, next == null ? null : NULL_VERSION),
+                  exchange.access().rules()));
+        })
+        .mapEmpty();
   }
 
   /// Fails unless the tree opts in, because S3 clients treat an unlisted file as deleted.
@@ -147,7 +189,9 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
                     entry.etag(),
                     entry.fingerprint().sizeBytes(),
                     entry.etag(),
-                    entry.fingerprint().modified()))
+                    entry.fingerprint().modified(),
+                    toObjectInfo(entry).headers().get(StoredHeaders.STORAGE_CLASS),
+                    null))
             .toList(),
         page.commonPrefixes(),
         page.next());

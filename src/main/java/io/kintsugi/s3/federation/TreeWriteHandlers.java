@@ -7,6 +7,7 @@ import io.kintsugi.contract.TreeWriteContract.DeletedEntries;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -21,11 +22,13 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
-/// Handles puts and deletes in federated buckets. Files cannot store a content type or user
-/// metadata; a response header reports discarded metadata.
+/// Handles puts and deletes in federated buckets.
 public final class TreeWriteHandlers {
 
   private final RuntimeEnvironment env;
@@ -40,7 +43,7 @@ public final class TreeWriteHandlers {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
-    flagDiscardedMetadata(context);
+    var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     return putHandlers
         .store(
             context,
@@ -50,25 +53,23 @@ public final class TreeWriteHandlers {
                         sink,
                         put.bucket(),
                         put.key(),
-                        size,
+                        info,
                         ReadPreconditions.parseWriteCondition(head))
                     .map(stored -> stored.entry().etag()))
         .mapEmpty();
   }
 
-  static void flagDiscardedMetadata(S3RequestContext context) {
-    boolean hasMetadata =
-        context.head().headers().keySet().stream().anyMatch(n -> n.startsWith("x-amz-meta-"));
-    context.exchange().addResponseHeader("x-kintsugi-not-kept", hasMetadata ? "metadata" : null);
-  }
-
   Future<StoredEntry> send(
-      ByteStreamSink sink, String bucket, String key, long sizeBytes, WritePrecondition condition) {
+      ByteStreamSink sink,
+      String bucket,
+      String key,
+      ObjectInfo info,
+      WritePrecondition condition) {
     return env.bus()
         .requestWithBody(
             sink,
             TreeWriteContract.PUT_ENTRY,
-            new PutEntry(bucket, key, sizeBytes, condition, sink.offer()));
+            new PutEntry(bucket, key, info.sizeBytes(), condition, info, sink.offer()));
   }
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {
@@ -81,6 +82,7 @@ public final class TreeWriteHandlers {
               return Future.failedFuture(toError(outcome, outcome.errorCode()));
             }
           }
+          context.exchange().addResponseHeader(PutHandlers.VERSION_ID_HEADER, delete.versionId());
           context.exchange().respond(204);
           return Future.succeededFuture();
         });
@@ -90,8 +92,10 @@ public final class TreeWriteHandlers {
     return DeleteHandlers.readDeleteRequest(env, context, bucket)
         .compose(document -> {
           var entries = new LinkedHashMap<String, DeleteEntry>();
+          var versionIds = new HashMap<String, @Nullable String>();
           for (var key : document.keys()) {
             TreeObjectSource.requireNoVersion(key.versionId());
+            versionIds.putIfAbsent(key.key(), key.versionId());
             entries.putIfAbsent(key.key(), new DeleteEntry(key.key(), key.condition()));
           }
           return delete(bucket, List.copyOf(entries.values()))
@@ -100,7 +104,8 @@ public final class TreeWriteHandlers {
                       .exchange()
                       .respond(
                           200,
-                          DeleteHandlers.addDenied(toXml(deleted, document.quiet()), document)));
+                          DeleteHandlers.addDenied(
+                              toXml(deleted, versionIds, document.quiet()), document)));
         })
         .mapEmpty();
   }
@@ -109,7 +114,8 @@ public final class TreeWriteHandlers {
     return env.bus().request(TreeWriteContract.DELETE_ENTRIES, new DeleteEntries(bucket, entries));
   }
 
-  private static XmlWriter toXml(DeletedEntries deleted, boolean quiet) {
+  private static XmlWriter toXml(
+      DeletedEntries deleted, Map<String, @Nullable String> versionIds, boolean quiet) {
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.entries()) {
       var code = outcome.errorCode();
@@ -117,11 +123,15 @@ public final class TreeWriteHandlers {
         var error = toError(outcome, code);
         xml.open("Error")
             .put("Key", outcome.key())
+            .put("VersionId", versionIds.get(outcome.key()))
             .put("Code", error.code().wireName())
             .put("Message", error.text())
             .close();
       } else if (!quiet) {
-        xml.open("Deleted").put("Key", outcome.key()).close();
+        xml.open("Deleted")
+            .put("Key", outcome.key())
+            .put("VersionId", versionIds.get(outcome.key()))
+            .close();
       }
     }
     return xml;

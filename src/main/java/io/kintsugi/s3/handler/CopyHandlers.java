@@ -79,7 +79,7 @@ public final class CopyHandlers {
     return keepAlive.respond(context.exchange(), response);
   }
 
-  private static boolean changesSettings(S3RequestHead head) {
+  public static boolean changesSettings(S3RequestHead head) {
     return head.header(StoredHeaders.STORAGE_CLASS) != null
         || EncryptionHeaders.parse(head) != null
         || EncryptionHeaders.sourceCustomerKey(head) != null

@@ -249,7 +249,7 @@ public final class MultipartHandlers {
         .mapEmpty();
   }
 
-  private static XmlWriter toXml(
+  public static XmlWriter toXml(
       S3Operation.ListUploads list,
       CatalogMultipartContract.UploadPage uploads,
       BucketAccessRules rules) {

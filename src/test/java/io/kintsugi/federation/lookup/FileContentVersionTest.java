@@ -8,6 +8,7 @@ import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.registry.TreeDefinitionValidator;
@@ -153,22 +154,41 @@ class FileContentVersionTest {
   }
 
   @Test
-  void etagTracksContentAndDoesNotResembleMd5() {
-    var hashed =
-        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, ONE)), ConflictPolicy.PRIORITY)
-            .getFirst();
-    var copied =
-        FileContentVersion.of(List.of(replica("b", 1, 5, NEW, ONE)), ConflictPolicy.PRIORITY)
-            .getFirst();
-    var other =
-        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, null)), ConflictPolicy.PRIORITY)
-            .getFirst();
-    var later =
-        FileContentVersion.of(List.of(replica("a", 1, 5, NEW, null)), ConflictPolicy.PRIORITY)
-            .getFirst();
-    assertThat(hashed.toEntry("k", null).etag()).isEqualTo(copied.toEntry("k", null).etag());
-    assertThat(other.toEntry("k", null).etag()).isNotEqualTo(later.toEntry("k", null).etag());
-    assertThat(hashed.toEntry("k", null).etag()).doesNotMatch("[0-9a-f]{32}");
+  void etagIgnoresHashingAndDoesNotResembleMd5() {
+    assertThat(etag(5, OLD, ONE)).isEqualTo(etag(5, OLD, null)).doesNotMatch("[0-9a-f]{32}");
+    assertThat(etag(5, OLD, null)).isNotIn(etag(5, NEW, null), etag(6, OLD, null));
+  }
+
+  @Test
+  void recordedEtagAppliesOnlyToItsContent() {
+    var info = FileContentVersion.withContent(null, 5, "recorded", OLD);
+    var recorded = new TreeObject("k", info, ONE, List.of(OLD), false);
+    assertThat(etag(5, OLD, null, recorded)).as("hash lost in a rebuild").isEqualTo("recorded");
+    assertThat(etag(5, NEW, ONE, recorded)).as("copy with another time").isEqualTo("recorded");
+    assertThat(
+            List.of(
+                etag(5, NEW, null, recorded),
+                etag(5, NEW, OTHER, recorded),
+                etag(6, OLD, null, recorded)))
+        .doesNotContain("recorded");
+  }
+
+  @Test
+  void pendingEtagAppliesOnceTheFileIsReplaced() {
+    var info = FileContentVersion.withContent(null, 5, "pending", NEW);
+    var pending = new TreeObject("k", info, ONE, List.of(OLD), true);
+    assertThat(etag(5, OLD, null, pending)).isNotEqualTo("pending");
+    assertThat(etag(5, NEW, null, pending)).isEqualTo("pending");
+  }
+
+  private static String etag(
+      long sizeBytes, Instant modified, @Nullable String sha256, TreeObject... objects) {
+    return FileContentVersion.of(
+            List.of(replica("a", 1, sizeBytes, modified, sha256)), ConflictPolicy.PRIORITY)
+        .getFirst()
+        .withObjects(List.of(objects))
+        .toEntry("k", null)
+        .etag();
   }
 
   @Test

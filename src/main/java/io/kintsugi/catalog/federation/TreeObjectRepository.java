@@ -1,0 +1,90 @@
+package io.kintsugi.catalog.federation;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.cluster.LeaseRepository;
+import io.kintsugi.catalog.db.CatalogErrors;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.FindTreeObjects;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.SaveTreeObject;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObjects;
+import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.JsonCodec;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import org.jspecify.annotations.Nullable;
+
+/// Stores and journals the S3 metadata of keys in federated buckets.
+public final class TreeObjectRepository {
+  private static final int MAX_KEYS = 20_000;
+
+  /// One statement, so that metadata that moves from its intent to the table is always found.
+  private static final String FIND =
+      """
+      SELECT body::text FROM tree_object WHERE tree = $1 AND key = ANY($2)
+      UNION ALL
+      SELECT pending_replicas ->> 'object' FROM tree_write_intent
+       WHERE tree = $1 AND key = ANY($2) AND open AND pending_replicas ->> 'object' IS NOT NULL
+      """;
+
+  /// The change log payload.
+  ///
+  /// @param object null if the metadata was removed
+  public record TreeObjectSaved(String tree, String key, @Nullable TreeObject object) {}
+
+  private final Database db;
+
+  public TreeObjectRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<TreeObjects> find(FindTreeObjects request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
+    var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
+    return db.query(FIND, request.tree(), keys)
+        .map(rows ->
+            new TreeObjects(
+                SqlRows.map(rows, row -> JsonCodec.decode(row.getString(0), TreeObject.class))));
+  }
+
+  public Future<EmptyResponse> save(SaveTreeObject request) {
+    SqlIds.requireKey(request.key());
+    return db.inTransaction(tx ->
+        LeaseRepository.requireNoTakeover(
+                tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
+            .compose(_ ->
+                save(tx, new TreeObjectSaved(request.tree(), request.key(), request.object()))));
+  }
+
+  static Future<EmptyResponse> save(SqlConnection tx, TreeObjectSaved change) {
+    return replay(tx, change)
+        .compose(rows ->
+            rows.rowCount() == 0
+                ? Future.succeededFuture(new EmptyResponse())
+                : ChangeSequencer.appendOne(tx, ChangeKind.TREE_OBJECT_SAVED, change)
+                    .map(new EmptyResponse()));
+  }
+
+  public static Future<RowSet<Row>> replay(SqlConnection tx, TreeObjectSaved change) {
+    var object = change.object();
+    if (object == null) {
+      return Database.run(
+          tx, "DELETE FROM tree_object WHERE tree = $1 AND key = $2", change.tree(), change.key());
+    }
+    var json = JsonCodec.encodeToString(object);
+    SqlIds.requireStorableJson("metadata", json);
+    return Database.run(
+        tx,
+        "INSERT INTO tree_object (tree, key, body) VALUES ($1, $2, $3::text::jsonb)"
+            + " ON CONFLICT (tree, key) DO UPDATE SET body = excluded.body",
+        change.tree(),
+        change.key(),
+        json);
+  }
+}
