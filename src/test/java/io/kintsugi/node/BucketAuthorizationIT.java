@@ -164,6 +164,36 @@ class BucketAuthorizationIT {
         .containsExactly(DENIED);
   }
 
+  @Test
+  void etagConditionNeedsReadAccess() {
+    setPolicy(
+        statement("Allow", BOB, "*Object", "/public/*", "{}"),
+        statement("Allow", BOB, "PutObject", "/*", "{}"),
+        statement("Allow", BOB, "DeleteObject", "/*", "{}"));
+    assertThat(put(bob, "public/a", r -> r.ifMatch("guess"))).isEqualTo("PreconditionFailed");
+    assertThat(put(bob, "secret/a", r -> r.ifMatch("guess"))).isEqualTo(DENIED);
+    var guess = ObjectIdentifier.builder().key("secret/a").eTag("guess").build();
+    assertThat(bob.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(guess))).errors())
+        .extracting(S3Error::code)
+        .containsExactly(DENIED);
+  }
+
+  @Test
+  void policyCanRequireEncryption() {
+    var unencrypted = "{'Null':{'s3:x-amz-server-side-encryption':'true'}}";
+    setPolicy(statement("Deny", EVERYONE, "PutObject", "/*", unencrypted));
+    assertThat(put(ann, "k", _ -> {})).isEqualTo(DENIED);
+    assertThat(put(ann, "k", r -> r.serverSideEncryption(""))).isNotEqualTo(OK);
+    assertThat(put(ann, "k", r -> r.serverSideEncryption("AES256").acl("public-read")))
+        .isEqualTo(OK);
+    assertThat(anonymous.get("/" + bucket + "/k").response().body()).isEqualTo("content");
+    assertThat(copy(ann, "k", r -> r.serverSideEncryption("AES256"))).isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(403);
+    assertThat(copy(ann, "k", r -> r.serverSideEncryption("AES256").acl("public-read")))
+        .isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(200);
+  }
+
   private void assertDeletesOnlyThePublicKey(S3Client caller) {
     var keys =
         Stream.of("public/a", "secret/a")

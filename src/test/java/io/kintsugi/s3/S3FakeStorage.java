@@ -144,6 +144,15 @@ public final class S3FakeStorage extends VerticleBase {
     }
   }
 
+  /// Overwrites `fault/replaced` with a private object just before its data is read.
+  private void replaceIfRequested(String bucket, String key) {
+    if (key.equals(FAULT + "replaced")) {
+      var bytes = new byte[] {'!'};
+      var info = new ObjectInfo(1, md5(bytes), null, Map.of(), Map.of(), Instant.now());
+      catalog.put(bucket, key, bytes, info, List.of(), WritePrecondition.NONE);
+    }
+  }
+
   private Future<ObjectContract.PartStored> putPart(ObjectContract.PutPart request) {
     var source = env().streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
     return collect(source, request.sizeBytes())
@@ -199,6 +208,7 @@ public final class S3FakeStorage extends VerticleBase {
   }
 
   private ObjectContract.ObjectStored copy(ObjectContract.CopyObject request) {
+    replaceIfRequested(request.sourceBucket(), request.sourceKey());
     var from = catalog.find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId());
     require(from, request.sourceCondition());
     var template = request.targetInfo(from.info());
@@ -248,6 +258,7 @@ public final class S3FakeStorage extends VerticleBase {
 
   private Future<ObjectContract.ObjectOpened> get(ObjectContract.GetObject request) {
     injectFault(request.key());
+    replaceIfRequested(request.bucket(), request.key());
     var stored = catalog.find(request.bucket(), request.key(), request.versionId());
     var slice = request.range().resolve(stored.bytes().length);
     send(request, stored.bytes(), slice);

@@ -13,6 +13,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -138,5 +139,27 @@ class S3ReadsTest {
               BodyHandlers.discarding())
           .statusCode();
     }
+  }
+
+  @Test
+  void publicAclDoesNotOpenTheObjectThatReplacesIt() throws IOException {
+    s3.createBucket(b -> b.bucket("drop").acl("public-read-write"));
+    for (var key : List.of("kept", "fault/replaced")) {
+      for (var request :
+          List.of(
+              "GET /drop/%s HTTP/1.1", "PUT /drop/copy HTTP/1.1\r\nx-amz-copy-source: drop/%s")) {
+        s3.putObject(
+            b -> b.bucket("drop").key(key).acl("public-read"), RequestBody.fromString("x"));
+        try (var client = new RawS3Client(gateway.port)) {
+          client.send(
+              request.replace("%s", key) + "\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
+          assertThat(client.receive().status())
+              .as(request)
+              .isIn(key.equals("kept") ? List.of(200) : List.of(403, 404));
+        }
+      }
+    }
+    assertThat(s3.getObjectAsBytes(b -> b.bucket("drop").key("copy")).asUtf8String())
+        .isEqualTo("x");
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.s3.authorization;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.CopySource;
@@ -61,7 +63,7 @@ public final class RequestAccess {
   /// Decides on a further action in the bucket that the request addresses.
   public boolean allows(S3Action action, String bucket, String key, @Nullable String versionId) {
     var check = new Check(new RequiredAccess(action, bucket, key, versionId), rules);
-    return decide(check, authorizedAttributes, null).isAllowed();
+    return decide(check, requireNonNullElse(authorizedAttributes, Map.of()), null).isAllowed();
   }
 
   /// Decides on a further action on the object that the request reads.

@@ -71,6 +71,7 @@ public final class S3AccessControl {
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
           rejectAnonymousOverrides(context, operation);
+          requireReadForEtagCondition(context, operation, access, target);
           return required.size() > 1
               ? authorizeSource(context, access, required.getLast())
               : Future.succeededFuture();
@@ -259,6 +260,26 @@ public final class S3AccessControl {
             && access.decide(write, null) == AccessDecision.ALLOWED_BY_ACL;
     if (!included) {
       access.require(check, decision);
+    }
+  }
+
+  /// A write that is conditional on an ETag tells its caller something about the content.
+  private static void requireReadForEtagCondition(
+      S3RequestContext context, S3Operation operation, RequestAccess access, Check write) {
+    var etag = context.head().header("if-match");
+    var object = write.access();
+    boolean conditional =
+        operation instanceof S3Operation.PutObject
+            || operation instanceof S3Operation.CopyObject
+            || operation instanceof S3Operation.CompleteUpload
+            || operation instanceof S3Operation.DeleteObject;
+    if (conditional && etag != null && !etag.equals("*")) {
+      var action = S3Action.GET_OBJECT.forVersion(object.versionId());
+      var read =
+          new Check(
+              new RequiredAccess(action, object.bucket(), object.key(), object.versionId()),
+              write.rules());
+      access.require(read, access.decide(read, Map.of()));
     }
   }
 

@@ -161,7 +161,14 @@ public final class DeleteHandlers {
     var denied = new ArrayList<CatalogContract.DeleteKey>();
     for (var key : document.keys()) {
       var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
-      (access.allows(action, bucket, key.key(), key.versionId()) ? allowed : denied).add(key);
+      var read = S3Action.GET_OBJECT.forVersion(key.versionId());
+      var etag = key.condition().ifMatch();
+      boolean permitted =
+          access.allows(action, bucket, key.key(), key.versionId())
+              && (etag == null
+                  || etag.equals("*")
+                  || access.allows(read, bucket, key.key(), key.versionId()));
+      (permitted ? allowed : denied).add(key);
     }
     return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), denied);
   }
