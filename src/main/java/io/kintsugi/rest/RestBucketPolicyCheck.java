@@ -90,7 +90,7 @@ final class RestBucketPolicyCheck {
   }
 
   private ConditionValues conditionValues(RestRequest request, boolean lists) {
-    var http = new HttpConditionValues(request.http(), env.clock().instant());
+    var http = new HttpConditionValues(request.http(), env.clock().instant(), false);
     return key ->
         switch (key) {
           case ConditionKeys.PREFIX -> optional(lists ? queryText(request, "prefix") : null);

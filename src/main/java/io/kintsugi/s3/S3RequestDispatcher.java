@@ -94,7 +94,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     this.documents = documents;
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
-    accessControl = new S3AccessControl(env, documents, federatedBuckets::contains);
+    accessControl =
+        new S3AccessControl(env, documents, federatedBuckets::contains, config.behindTlsProxy());
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
     objectAclHandlers = new ObjectAclHandlers(env, new ShardedObjectSource(env));
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);

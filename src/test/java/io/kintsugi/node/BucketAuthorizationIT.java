@@ -10,6 +10,8 @@ import io.vertx.core.json.JsonObject;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -30,11 +32,13 @@ import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.DeletedObject;
 import software.amazon.awssdk.services.s3.model.Grant;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.ObjectLockRetention;
 import software.amazon.awssdk.services.s3.model.OwnershipControlsRule;
 import software.amazon.awssdk.services.s3.model.PublicAccessBlockConfiguration;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Error;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.Tag;
 
 /// Tests bucket policies, ACLs and anonymous access on a node. Ann's key has the owner grant for
 /// all buckets, and Bob's key has no grant.
@@ -192,6 +196,73 @@ class BucketAuthorizationIT {
     assertThat(copy(ann, "k", r -> r.serverSideEncryption("AES256").acl("public-read")))
         .isEqualTo(OK);
     assertThat(anonymousGet("copy")).isEqualTo(200);
+  }
+
+  @Test
+  void conditionsSeeExistingAndRequestedTags() {
+    var open = "{'StringEquals':{'s3:ExistingObjectTag/class':'open'}}";
+    var requested = "{'StringEquals':{'s3:RequestObjectTag/class':'open'}}";
+    setPolicy(
+        statement("Allow", EVERYONE, "GetObject", "/*", open),
+        statement("Allow", BOB, "PutObject", "/*", "{}"),
+        statement("Allow", BOB, "PutObjectTagging", "/*", requested));
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+    assertThat(tag(bob, "closed")).isEqualTo(DENIED);
+    assertThat(tag(bob, "open")).isEqualTo(OK);
+    assertThat(anonymousGet("public/a")).isEqualTo(200);
+    assertThat(put(bob, "k", r -> r.tagging("class=closed"))).isEqualTo(DENIED);
+    assertThat(put(bob, "k", r -> r.tagging("class=op%65n"))).isEqualTo(OK);
+
+    // Bob may read the object, but not its tags.
+    assertThat(copy(bob, "k", _ -> {})).isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(403);
+    assertThat(copy(ann, "k", _ -> {})).isEqualTo(OK);
+    assertThat(anonymousGet("copy")).isEqualTo(200);
+  }
+
+  private String tag(S3Client caller, String value) {
+    var tag = Tag.builder().key("class").value(value).build();
+    return outcome(() ->
+        caller.putObjectTagging(r -> r.bucket(bucket).key("public/a").tagging(t -> t.tagSet(tag))));
+  }
+
+  @Test
+  void policyCanLimitTheRetentionPeriod() {
+    bucket = "locked";
+    ann.createBucket(r -> r.bucket(bucket).objectLockEnabledForBucket(true));
+    var tooLong = "{'NumericGreaterThan':{'s3:object-lock-remaining-retention-days':10}}";
+    setPolicy(statement("Deny", EVERYONE, "PutObjectRetention", "/*", tooLong));
+    for (int days : new int[] {5, 20}) {
+      var until = Instant.now().plus(Duration.ofDays(days));
+      var expected = days < 10 ? OK : DENIED;
+      assertThat(
+              put(ann, "k", r -> r.objectLockMode("GOVERNANCE").objectLockRetainUntilDate(until)))
+          .isEqualTo(expected);
+      var retention =
+          ObjectLockRetention.builder()
+              .mode("GOVERNANCE")
+              .retainUntilDate(until.plusSeconds(60))
+              .build();
+      assertThat(
+              outcome(() ->
+                  ann.putObjectRetention(r -> r.bucket(bucket).key("k").retention(retention))))
+          .isEqualTo(expected);
+    }
+  }
+
+  @Test
+  void anonymousFormNeedsWriteAccess() {
+    var field = "--b\r\nContent-Disposition: form-data; name=\"%s\"\r\n\r\n%s\r\n";
+    var form =
+        field.formatted("key", "k")
+            + field.formatted("acl", "public-read")
+            + field.formatted("file", "content")
+            + "--b--\r\n";
+    String[] type = {"Content-Type", "multipart/form-data; boundary=b"};
+    assertThat(anonymous.call("POST", "/" + bucket, form, type).status()).isEqualTo(403);
+    ann.putBucketAcl(r -> r.bucket(bucket).acl("public-read-write"));
+    assertThat(anonymous.call("POST", "/" + bucket, form, type).status()).isEqualTo(204);
+    assertThat(anonymousGet("k")).isEqualTo(200);
   }
 
   private void assertDeletesOnlyThePublicKey(S3Client caller) {
@@ -391,6 +462,7 @@ class BucketAuthorizationIT {
 
   @Test
   void treeHasAPolicyButNoObjectAcls() {
+    var regular = bucket;
     bucket = "photos";
     ann.listBuckets();
     assertThat(put(ann, "public/a", r -> r.acl("private"))).isEqualTo(OK);
@@ -406,6 +478,13 @@ class BucketAuthorizationIT {
     assertThat(anonymousGet("public/a")).isEqualTo(200);
     assertThat(Stream.of("secret/a", "public/missing", "public/%2E%2E/secret/a"))
         .allMatch(key -> anonymousGet(key) == 403);
+    ann.copyObject(r ->
+        r.sourceBucket(bucket)
+            .sourceKey("secret/a")
+            .destinationBucket(regular)
+            .destinationKey("copy")
+            .acl("public-read"));
+    assertThat(anonymous.get("/" + regular + "/copy").status()).isEqualTo(200);
     assertDeletesOnlyThePublicKey(bob);
     assertRestObeysDeny("/api/v1/trees/photos", "/files", "/file");
   }

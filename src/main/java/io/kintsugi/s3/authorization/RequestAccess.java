@@ -78,6 +78,12 @@ public final class RequestAccess {
     return decide(new Check(access, objectCheck.rules()), attributes, null).isAllowed();
   }
 
+  /// Returns whether the caller may read the tags of the source of a copy.
+  public boolean mayReadSourceTags() {
+    return allowsOnObject(
+        S3Action.GET_OBJECT_TAGGING, requireNonNullElse(authorizedAttributes, Map.of()));
+  }
+
   /// Repeats a decision that depended on the object for the version that is about to be served,
   /// because the object may have been replaced since. Throws AccessDenied.
   public void requireObjectAccess(Map<String, String> attributes) {

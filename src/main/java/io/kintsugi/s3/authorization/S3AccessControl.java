@@ -46,12 +46,17 @@ public final class S3AccessControl {
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;
   private final Predicate<String> isTree;
+  private final boolean behindTlsProxy;
 
   public S3AccessControl(
-      RuntimeEnvironment env, BucketDocumentCache documents, Predicate<String> isTree) {
+      RuntimeEnvironment env,
+      BucketDocumentCache documents,
+      Predicate<String> isTree,
+      boolean behindTlsProxy) {
     this.env = env;
     this.documents = documents;
     this.isTree = isTree;
+    this.behindTlsProxy = behindTlsProxy;
   }
 
   /// Attaches a [RequestAccess] to the exchange. Throws or fails with AccessDenied unless the
@@ -59,7 +64,9 @@ public final class S3AccessControl {
   public Future<Void> authorize(S3RequestContext context, S3Operation operation) {
     var principal = context.authenticated().principal();
     var rules = rulesOf(context.documents(), operation.bucket(), principal);
-    var http = new HttpConditionValues(context.exchange().request(), env.clock().instant());
+    var http =
+        new HttpConditionValues(
+            context.exchange().request(), env.clock().instant(), behindTlsProxy);
     var access = new RequestAccess(principal, context.head(), operation, http, rules);
     context.exchange().setAccess(access);
     var required = S3Authorizer.requiredAccess(operation);

@@ -3,19 +3,20 @@ package io.kintsugi.s3.authorization;
 import static io.kintsugi.web.authorization.ConditionValues.optional;
 
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
+import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.web.authorization.ConditionKeys;
 import io.kintsugi.web.authorization.ConditionValues;
 import io.kintsugi.web.authorization.HttpConditionValues;
 import io.kintsugi.web.authorization.S3Action;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// The condition values of an S3 request, for one of the actions that it needs.
@@ -44,7 +45,7 @@ record S3ConditionValues(
   @Override
   public List<String> get(String key) {
     if (ConditionKeys.CREATION_HEADERS.contains(key)) {
-      return optional(usesHeader(key) ? head.header(key.substring("s3:".length())) : null);
+      return optional(usesHeader(key) ? header(key.substring("s3:".length())) : null);
     }
     if (key.startsWith(ConditionKeys.REQUEST_TAG_PREFIX)) {
       return optional(tags().get(key.substring(ConditionKeys.REQUEST_TAG_PREFIX.length())));
@@ -56,13 +57,15 @@ record S3ConditionValues(
       case ConditionKeys.MAX_KEYS -> listParameter("max-keys");
       case ConditionKeys.VERSION_ID -> optional(access.versionId());
       case ConditionKeys.COPY_SOURCE -> optional(copySource());
-      case ConditionKeys.METADATA_DIRECTIVE -> optional(directive("x-amz-metadata-directive"));
-      case ConditionKeys.IF_MATCH -> optional(head.header("if-match"));
-      case ConditionKeys.IF_NONE_MATCH -> optional(head.header("if-none-match"));
-      case ConditionKeys.CONTENT_SHA256 -> optional(head.header("x-amz-content-sha256"));
+      case ConditionKeys.METADATA_DIRECTIVE -> optional(metadataDirective());
+      case ConditionKeys.IF_MATCH -> optional(header("if-match"));
+      case ConditionKeys.IF_NONE_MATCH -> optional(header("if-none-match"));
+      case ConditionKeys.CONTENT_SHA256 -> optional(header("x-amz-content-sha256"));
       case ConditionKeys.LOCK_MODE -> optional(lock().lockMode());
-      case ConditionKeys.LOCK_RETAIN_UNTIL -> optional(lock().retainUntil());
-      case ConditionKeys.LOCK_REMAINING_DAYS -> optional(remainingDays(lock().retainUntil()));
+      case ConditionKeys.LOCK_RETAIN_UNTIL ->
+          retainUntil().map(Instant::toString).stream().toList();
+      case ConditionKeys.LOCK_REMAINING_DAYS ->
+          retainUntil().map(this::daysUntil).stream().toList();
       case ConditionKeys.LOCK_LEGAL_HOLD -> optional(lock().legalHold());
       default -> http.get(key);
     };
@@ -137,8 +140,9 @@ record S3ConditionValues(
     return source == null ? null : source.bucket() + "/" + source.key();
   }
 
-  private @Nullable String directive(String header) {
-    var value = operation instanceof S3Operation.CopyObject ? head.header(header) : null;
+  private @Nullable String metadataDirective() {
+    var value =
+        operation instanceof S3Operation.CopyObject ? header("x-amz-metadata-directive") : null;
     return value == null ? null : value.toUpperCase(Locale.ROOT);
   }
 
@@ -146,20 +150,14 @@ record S3ConditionValues(
     if (body != null) {
       return body.tags();
     }
-    boolean inherited =
-        operation instanceof S3Operation.CopyObject
-            && !"REPLACE".equals(directive("x-amz-tagging-directive"));
-    return createsObject() && !inherited ? headerTags() : Map.of();
+    boolean inherited = operation instanceof S3Operation.CopyObject && !TagSet.replacesTags(head);
+    return createsObject() && !inherited ? TagSet.fromHeader(head) : Map.of();
   }
 
-  private Map<String, String> headerTags() {
-    var query = head.header("x-amz-tagging");
-    return query == null
-        ? Map.of()
-        : S3RequestHead.parse("GET", "/?" + query, List.of()).params().stream()
-            .collect(
-                java.util.stream.Collectors.toMap(
-                    S3RequestHead.Param::name, S3RequestHead.Param::value, (first, _) -> first));
+  /// A value from a form or a presigned URL can have surrounding spaces, which handlers ignore.
+  private @Nullable String header(String name) {
+    var value = head.header(name);
+    return value == null ? null : value.strip();
   }
 
   private BodyValues lock() {
@@ -169,23 +167,20 @@ record S3ConditionValues(
     return createsObject()
         ? new BodyValues(
             Map.of(),
-            head.header("x-amz-object-lock-mode"),
-            head.header("x-amz-object-lock-retain-until-date"),
-            head.header("x-amz-object-lock-legal-hold"))
+            header("x-amz-object-lock-mode"),
+            header("x-amz-object-lock-retain-until-date"),
+            header("x-amz-object-lock-legal-hold"))
         : new BodyValues(Map.of(), null, null, null);
   }
 
-  /// Rounds up. The handler refuses a date that cannot be parsed.
-  private @Nullable String remainingDays(@Nullable String retainUntil) {
-    try {
-      Instant until = retainUntil == null ? null : OffsetDateTime.parse(retainUntil).toInstant();
-      return until == null
-          ? null
-          : Long.toString(
-              Math.ceilDiv(
-                  Duration.between(http.now(), until).toSeconds(), Duration.ofDays(1).toSeconds()));
-    } catch (DateTimeParseException _) {
-      return null;
-    }
+  /// The handler refuses a date that cannot be parsed.
+  private Optional<Instant> retainUntil() {
+    return Optional.ofNullable(lock().retainUntil()).map(HttpHeaderFormat::parseIsoTime);
+  }
+
+  /// Rounds up.
+  private String daysUntil(Instant time) {
+    long seconds = Duration.between(http.now(), time).toSeconds();
+    return Long.toString(Math.ceilDiv(seconds, Duration.ofDays(1).toSeconds()));
   }
 }

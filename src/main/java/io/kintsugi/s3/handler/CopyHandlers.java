@@ -106,7 +106,7 @@ public final class CopyHandlers {
             ReadPreconditions.parseWriteCondition(context.head()),
             context.exchange().id(),
             NewVersionAttributes.of(context),
-            NewVersionAttributes.inheritedByCopy(context.head()),
+            NewVersionAttributes.inheritedByCopy(context),
             ObjectHeaders.parseCopyOptions(context.head()),
             EncryptionHeaders.sourceCustomerKey(context.head()),
             RequestEncryption.forNewObject(context)));

@@ -22,8 +22,10 @@ public final class NewVersionAttributes {
   }
 
   /// Returns the name prefixes of the attributes that a copy takes from its source.
-  static List<String> inheritedByCopy(S3RequestHead head) {
-    return TagSet.replacesTags(head) ? List.of() : List.of(VersionAttributes.TAG_PREFIX);
+  static List<String> inheritedByCopy(S3RequestContext context) {
+    return TagSet.replacesTags(context.head()) || !context.exchange().access().mayReadSourceTags()
+        ? List.of()
+        : List.of(VersionAttributes.TAG_PREFIX);
   }
 
   private static Map<String, String> tags(S3RequestHead head) {

@@ -70,7 +70,7 @@ public final class HttpHeaderFormat {
   }
 
   /// Returns null unless the text is an ISO 8601 time with an offset and a four-digit year.
-  static @Nullable Instant parseIsoTime(String text) {
+  public static @Nullable Instant parseIsoTime(String text) {
     try {
       var time = OffsetDateTime.parse(text.strip()).withOffsetSameInstant(ZoneOffset.UTC);
       return time.getYear() < 0 || time.getYear() > 9999 ? null : time.toInstant();

@@ -9,13 +9,16 @@ import org.jspecify.annotations.Nullable;
 
 /// The condition values that every HTTP request has, in any protocol. The source address is that of
 /// the connection, because a client can forge `X-Forwarded-For`.
-public record HttpConditionValues(HttpServerRequest request, Instant now)
+///
+/// @param behindTlsProxy whether the operator has declared that all clients use TLS up to a proxy
+public record HttpConditionValues(HttpServerRequest request, Instant now, boolean behindTlsProxy)
     implements ConditionValues {
   @Override
   public List<String> get(String key) {
     return switch (key) {
       case ConditionKeys.SOURCE_IP -> optional(sourceAddress());
-      case ConditionKeys.SECURE_TRANSPORT -> List.of(Boolean.toString(request.isSSL()));
+      case ConditionKeys.SECURE_TRANSPORT ->
+          List.of(Boolean.toString(behindTlsProxy || request.isSSL()));
       case ConditionKeys.TLS_VERSION ->
           optional(request.isSSL() ? request.sslSession().getProtocol().replace("TLSv", "") : null);
       case ConditionKeys.REFERER -> optional(request.getHeader("Referer"));
