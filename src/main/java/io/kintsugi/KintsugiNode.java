@@ -580,7 +580,6 @@ final class KintsugiNode {
   /// Uses one event loop per core; more would only add context switches.
   private static VertxOptions vertxOptions() {
     return new VertxOptions()
-        .setPreferNativeTransport(true)
         .setEventLoopPoolSize(Math.max(2, Runtime.getRuntime().availableProcessors()));
   }
 }

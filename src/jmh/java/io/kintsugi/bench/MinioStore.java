@@ -2,19 +2,22 @@ package io.kintsugi.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.NetworkInterface;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
 /// MinIO with two parity shards and otherwise its default settings, as a side of the comparison.
 final class MinioStore implements ComparedStore {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String ACCESS_KEY = "benchmark";
-  private static final String SECRET_KEY = "benchmark-secret";
+  private static final String SECRET_KEY = UUID.randomUUID().toString();
   private static final int START_SECONDS = 90;
 
   private final String program;
@@ -26,16 +29,18 @@ final class MinioStore implements ComparedStore {
     this.program = program;
     this.root = Files.createDirectories(root);
     var ports = BenchCommands.findFreePorts(nodeCount);
+    var address =
+        nodeCount > 1 && Files.exists(Path.of("/.dockerenv")) ? externalAddress() : "127.0.0.1";
     var disks = new ArrayList<String>();
     for (int node = 1; node <= nodeCount; node++) {
-      var host = nodeCount == 1 ? "" : "http://127.0.0.1:" + ports.get(node - 1);
+      var host = nodeCount == 1 ? "" : "http://" + address + ":" + ports.get(node - 1);
       for (int disk = 1; disk <= ComparedStore.disksPerNode(nodeCount); disk++) {
         disks.add(host + Files.createDirectories(root.resolve("n" + node + "/disk-" + disk)));
       }
     }
     try {
       for (int port : ports) {
-        startNode("127.0.0.1:" + port, disks);
+        startNode(address + ":" + port, disks);
       }
       for (var endpoint : endpoints) {
         awaitReady(endpoint);
@@ -44,6 +49,16 @@ final class MinioStore implements ComparedStore {
       close();
       throw e;
     }
+  }
+
+  /// In a container, the nodes of a MinIO cluster refuse loopback addresses.
+  private static String externalAddress() throws IOException {
+    return NetworkInterface.networkInterfaces()
+        .flatMap(NetworkInterface::inetAddresses)
+        .filter(address -> address instanceof Inet4Address && !address.isLoopbackAddress())
+        .findFirst()
+        .orElseThrow(() -> new IOException("MinIO needs a network address in a container"))
+        .getHostAddress();
   }
 
   private void startNode(String address, List<String> disks) throws IOException {

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.crypto.Mac;
@@ -24,6 +25,8 @@ public final class SigV4 {
   public static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
   private static final HexFormat PERCENT = HexFormat.of().withUpperCase();
+
+  private static final Pattern SPACES = Pattern.compile(" {2,}");
 
   private SigV4() {}
 
@@ -43,7 +46,7 @@ public final class SigV4 {
     for (var name : signedHeaders) {
       var value = headers.apply(name);
       lines.append(name).append(':');
-      lines.append(value == null ? "" : value.strip().replaceAll(" {2,}", " ")).append('\n');
+      lines.append(value == null ? "" : SPACES.matcher(value.strip()).replaceAll(" ")).append('\n');
     }
     return String.join(
         "\n", method, path, query, lines, String.join(";", signedHeaders), payloadHash);

@@ -100,7 +100,8 @@ public final class ShardBlock {
     return verify(block, writeId, index, k, m, blockNumber, payloadBytes);
   }
 
-  private static BlockStatus verify(
+  /// Verifies the buffer's remaining bytes without changing its position.
+  public static BlockStatus verify(
       ByteBuffer block,
       WriteId writeId,
       int index,

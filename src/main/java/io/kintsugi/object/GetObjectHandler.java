@@ -10,7 +10,6 @@ import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.ObjectOpened;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
-import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -24,6 +23,7 @@ import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.support.ForegroundLoadReporter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -86,14 +86,18 @@ final class GetObjectHandler {
   }
 
   private boolean hasTooFewReachableShards(ObjectEntry entry) {
-    return entry.segments().stream()
-        .anyMatch(segment ->
-            segment.locations().stream()
-                    .filter(location -> location.durable() && !isUnhealthy(location.originId()))
-                    .map(ShardLocation::index)
-                    .distinct()
-                    .count()
-                < segment.layout().k());
+    for (var segment : entry.segments()) {
+      var reachable = new BitSet();
+      for (var location : segment.locations()) {
+        if (location.durable() && !isUnhealthy(location.originId())) {
+          reachable.set(location.index());
+        }
+      }
+      if (reachable.cardinality() < segment.layout().k()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private boolean isUnhealthy(String originId) {
@@ -160,12 +164,15 @@ final class GetObjectHandler {
   }
 
   private boolean isRemote(ObjectEntry entry) {
-    return entry.segments().stream()
-        .flatMap(segment -> segment.locations().stream())
-        .map(ShardLocation::originId)
-        .distinct()
-        .map(readers.origins()::find)
-        .anyMatch(state -> state != null && state.kind() != OriginKind.LOCAL);
+    for (var segment : entry.segments()) {
+      for (var location : segment.locations()) {
+        var state = readers.origins().find(location.originId());
+        if (state != null && state.kind() != OriginKind.LOCAL) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   /// Streams data from the reader to the client and the cache, with backpressure.

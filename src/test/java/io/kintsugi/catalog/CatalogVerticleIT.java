@@ -24,6 +24,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -110,6 +111,74 @@ class CatalogVerticleIT {
     assertThat(catalog.call(FIND_OBJECT, new FindObject("found", "ä/𝄞", "null"))).isEqualTo(entry);
     assertThat(notFoundReason(new FindObject("found", "ä/𝄞", "other"))).isEqualTo("version");
     assertThat(notFoundReason(new FindObject("nowhere", "ä/𝄞", null))).isEqualTo("bucket");
+  }
+
+  @Test
+  void concurrentLookupsGetTheirOwnResults() {
+    catalog.createBucket("batched");
+    var session = catalog.openSession();
+    var expected = new ArrayList<ObjectEntry>();
+    for (var key : List.of("a", "b", "c")) {
+      var versionId = catalog.put(session, "batched", key).versionId();
+      expected.add(catalog.call(FIND_OBJECT, new FindObject("batched", key, versionId)));
+    }
+    var requests =
+        List.of(
+            new FindObject("batched", "a", null),
+            new FindObject("batched", "b", null),
+            new FindObject("batched", "c", null),
+            new FindObject("nowhere", "a", null),
+            new FindObject("batched", "missing", null),
+            new FindObject("batched", "\0", null));
+
+    var results =
+        IntStream.range(0, 100 * requests.size())
+            .mapToObj(i ->
+                catalog
+                    .bus
+                    .request(FIND_OBJECT, requests.get(i % requests.size()))
+                    .<Object>map(entry -> entry)
+                    .otherwise(
+                        cause -> String.valueOf(KintsugiException.from(cause).detail("what"))))
+            .toList();
+
+    var outcomes =
+        List.of(expected.get(0), expected.get(1), expected.get(2), "bucket", "key", "key");
+    for (int i = 0; i < results.size(); i++) {
+      assertThat(CatalogFixture.await(results.get(i))).isEqualTo(outcomes.get(i % outcomes.size()));
+    }
+  }
+
+  @Test
+  void concurrentDeletesGetTheirOwnResults() {
+    catalog.createBucket("emptied");
+    var session = catalog.openSession();
+    var keys = IntStream.range(0, 20).mapToObj(Integer::toString).toList();
+    keys.forEach(key -> catalog.put(session, "emptied", key));
+    var mismatch = new WritePrecondition("other", null);
+
+    var results =
+        keys.stream()
+            .map(key ->
+                new DeleteKey(key, null, key.endsWith("3") ? mismatch : WritePrecondition.NONE))
+            .map(key ->
+                catalog.bus.request(DELETE_OBJECTS, new DeleteObjects("emptied", List.of(key))))
+            .toList();
+
+    for (int i = 0; i < keys.size(); i++) {
+      var key = keys.get(i);
+      var deleted = CatalogFixture.await(results.get(i)).keys();
+      assertThat(deleted).hasSize(1);
+      assertThat(deleted.getFirst().key()).isEqualTo(key);
+      var lookup = new FindObject("emptied", key, null);
+      if (key.endsWith("3")) {
+        assertThat(deleted.getFirst().failedCode()).isEqualTo("PRECONDITION_FAILED");
+        assertThat(catalog.call(FIND_OBJECT, lookup).key()).isEqualTo(key);
+      } else {
+        assertThat(deleted.getFirst().failedCode()).isNull();
+        assertThat(notFoundReason(lookup)).isEqualTo("key");
+      }
+    }
   }
 
   @Test

@@ -9,11 +9,15 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -57,6 +61,12 @@ public final class ObjectDeleter {
   private final Database db;
   private final RuntimeEnvironment env;
   private final ObjectLockClock lockClock;
+  private final RequestBatcher<DeleteKey, DeletedKey> batcher =
+      new RequestBatcher<>((bucket, keys) ->
+          runTransaction(new DeleteObjects(bucket, keys)).map(DeleteResult::keys));
+
+  /// A batch has each key once, because entries for the same key would share a delete marker.
+  private final Set<BucketKey> batchedKeys = new HashSet<>();
 
   public ObjectDeleter(Database db, RuntimeEnvironment env) {
     this.db = db;
@@ -64,10 +74,25 @@ public final class ObjectDeleter {
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
+  /// Concurrent requests for one key each share a transaction.
   public Future<DeleteResult> delete(DeleteObjects request) {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
+    if (request.keys().size() == 1) {
+      var key = request.keys().getFirst();
+      var name = new BucketKey(request.bucket(), key.key());
+      if (batchedKeys.add(name)) {
+        return batcher
+            .submit(request.bucket(), key)
+            .andThen(_ -> batchedKeys.remove(name))
+            .map(deleted -> new DeleteResult(List.of(deleted)));
+      }
+    }
+    return runTransaction(request);
+  }
+
+  private Future<DeleteResult> runTransaction(DeleteObjects request) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.inTransactionAtMostOnce(tx ->
             ObjectRowMapper.lockBucket(tx, request.bucket())

@@ -51,25 +51,46 @@ public final class ObjectRepository {
           + ") v ON true WHERE b.name = $1";
 
   private final Database db;
+  private final RequestBatcher<String, List<Row>> currentVersions;
 
   public ObjectRepository(Database db) {
     this.db = db;
+    currentVersions =
+        new RequestBatcher<>((bucket, keys) -> CurrentVersionQuery.find(db, bucket, keys));
   }
 
   public Future<ObjectEntry> find(FindObject request) {
-    return findVersion(request.bucket(), request.key(), request.versionId())
-        .compose(row -> {
-          var info = ObjectRowMapper.toObjectInfo(row);
-          return findSegments(row, info, request.range())
-              .map(segments ->
-                  new ObjectEntry(
-                      request.bucket(),
-                      request.key(),
-                      SqlIds.hex(row.getUUID("version_id")),
-                      info,
-                      segments,
-                      ObjectRowMapper.publicId(row)));
-        });
+    var bucket = request.bucket();
+    var key = request.key();
+    if (request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {
+      return currentVersions
+          .submit(bucket, key)
+          .compose(rows -> {
+            var row = requireVersion(rows, bucket, key, null);
+            return toEntry(request, row, row.getUUID("attempt_id") == null ? List.of() : rows);
+          });
+    }
+    return findVersion(bucket, key, request.versionId())
+        .compose(row -> toEntry(request, row, List.of()));
+  }
+
+  /// @param locationRows the locations of a segment as large as the version, or empty
+  private Future<ObjectEntry> toEntry(FindObject request, Row row, List<Row> locationRows) {
+    var info = ObjectRowMapper.toObjectInfo(row);
+    // Ciphertext is longer than the version, so it may continue in another segment.
+    var segments =
+        locationRows.isEmpty() || EncryptionMetadata.isEncrypted(info.headers())
+            ? findSegments(row, info, request.range())
+            : Future.succeededFuture(
+                List.copyOf(SegmentRowMapper.toSegments(locationRows).values()));
+    return segments.map(found ->
+        new ObjectEntry(
+            request.bucket(),
+            request.key(),
+            SqlIds.hex(row.getUUID("version_id")),
+            info,
+            found,
+            ObjectRowMapper.publicId(row)));
   }
 
   /// Loads only the segments in the range, since an object can have 10,000 parts.
@@ -124,21 +145,23 @@ public final class ObjectRepository {
       return Future.failedFuture(keyNotFound(bucket, key));
     }
     return queryVersion(query, bucket, key, versionId)
-        .map(rows -> {
-          if (rows.size() == 0) {
-            throw CatalogErrors.bucketNotFound(bucket);
-          }
-          var row = rows.iterator().next();
-          if (row.getUUID("version_id") == null) {
-            throw versionId == null
-                ? keyNotFound(bucket, key)
-                : versionNotFound(bucket, key, versionId);
-          }
-          if (row.getBoolean("marker")) {
-            throw deleteMarkerFailure(row, bucket, key, versionId != null);
-          }
-          return row;
-        });
+        .map(rows -> requireVersion(rows, bucket, key, versionId));
+  }
+
+  private static Row requireVersion(
+      Iterable<Row> rows, String bucket, String key, @Nullable String versionId) {
+    var iterator = rows.iterator();
+    if (!iterator.hasNext()) {
+      throw CatalogErrors.bucketNotFound(bucket);
+    }
+    var row = iterator.next();
+    if (row.getUUID("version_id") == null) {
+      throw versionId == null ? keyNotFound(bucket, key) : versionNotFound(bucket, key, versionId);
+    }
+    if (row.getBoolean("marker")) {
+      throw deleteMarkerFailure(row, bucket, key, versionId != null);
+    }
+    return row;
   }
 
   private static Future<RowSet<Row>> queryVersion(

@@ -19,7 +19,6 @@ import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.sqlclient.Row;
-import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -126,7 +125,7 @@ public final class SegmentRowMapper {
   }
 
   /// Groups rows of [#COLUMNS] into segments by write id, preserving their order.
-  public static Map<UUID, Segment> toSegments(RowSet<Row> rows) {
+  public static Map<UUID, Segment> toSegments(Iterable<Row> rows) {
     var firstRows = new LinkedHashMap<UUID, Row>();
     var locations = new LinkedHashMap<UUID, List<ShardLocation>>();
     for (var row : rows) {

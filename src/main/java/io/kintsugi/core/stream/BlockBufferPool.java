@@ -28,14 +28,6 @@ public final class BlockBufferPool {
     return idle == null ? new byte[lengthBytes] : idle;
   }
 
-  /// Returns a range of a buffer as an array that the caller may pass to [#lease]. A block-sized
-  /// range is copied unless the caller holds its lease.
-  public static byte[] takeOwnership(Buffer buffer, int from, int to) {
-    return BufferLease.detach(buffer) || to - from != BLOCK_BYTES
-        ? ZeroCopyBuffers.toArray(buffer, from, to)
-        : buffer.getBytes(from, to);
-  }
-
   /// Returns an array to the pool. Call it once, after the last access.
   public static void release(byte[] array) {
     if (array.length == BLOCK_BYTES) {

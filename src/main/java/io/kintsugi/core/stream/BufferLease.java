@@ -48,6 +48,14 @@ public final class BufferLease implements AutoCloseable {
     }
   }
 
+  /// Returns a range of a buffer without copying it. The result takes over the buffer's lease, so
+  /// the caller gives up the buffer.
+  public static Buffer narrow(Buffer buffer, int from, int to) {
+    return buffer instanceof LeasedBuffer leased && leased.held.getAndSet(false)
+        ? leased.lease().new LeasedBuffer(leased.bytes.slice(from, to - from))
+        : buffer.slice(from, to);
+  }
+
   /// Makes a buffer safe for several holders by never returning its memory to the pool.
   ///
   /// @return whether the buffer was leased before this call
@@ -65,8 +73,11 @@ public final class BufferLease implements AutoCloseable {
   private final class LeasedBuffer extends BufferImpl {
     private final AtomicBoolean held = new AtomicBoolean(true);
 
+    private final ByteBuffer bytes;
+
     LeasedBuffer(ByteBuffer bytes) {
       super(Unpooled.wrappedBuffer(bytes));
+      this.bytes = bytes.slice();
     }
 
     BufferLease lease() {

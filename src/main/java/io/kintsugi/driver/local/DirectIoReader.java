@@ -77,7 +77,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
         name,
         () -> {
           var pending = new ArrayDeque<>(targets);
-          var buffer = HugePagePool.acquire();
+          var buffer = OffHeapPool.HUGE_PAGES.acquire();
           try {
             long read = 0;
             while (read < requestedBytes) {
@@ -90,7 +90,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
             }
             return read;
           } finally {
-            HugePagePool.release(buffer);
+            OffHeapPool.HUGE_PAGES.release(buffer);
           }
         });
   }
@@ -99,7 +99,9 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
   public StorageDriver.@Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
       throws DriverException {
     var page =
-        position % ALIGNMENT + lengthBytes <= HugePages.BYTES ? HugePagePool.tryLease() : null;
+        position % ALIGNMENT + lengthBytes <= HugePages.BYTES
+            ? OffHeapPool.HUGE_PAGES.tryLease()
+            : null;
     if (page == null) {
       return null;
     }

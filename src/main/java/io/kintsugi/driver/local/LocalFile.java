@@ -3,11 +3,13 @@ package io.kintsugi.driver.local;
 import static io.kintsugi.driver.support.ErrnoMapper.callIo;
 import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 
+import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.support.OpenFileRegistry;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import org.jspecify.annotations.Nullable;
 
 /// The file handles of [LocalDriver], implemented on [FileChannel].
 final class LocalFile {
@@ -91,6 +93,23 @@ final class LocalFile {
             }
             return target.position() - start;
           });
+    }
+
+    @Override
+    public StorageDriver.@Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
+        throws DriverException {
+      var lease = lengthBytes <= BlockBufferPool.BLOCK_BYTES ? OffHeapPool.BLOCKS.tryLease() : null;
+      if (lease == null) {
+        return null;
+      }
+      try {
+        var bytes = lease.bytes().clear().limit(lengthBytes);
+        read(bytes, position);
+        return new StorageDriver.BorrowedBuffer(bytes.flip().slice(), lease.release());
+      } catch (DriverException e) {
+        lease.release().run();
+        throw e;
+      }
     }
 
     @Override

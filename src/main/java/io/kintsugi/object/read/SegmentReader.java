@@ -82,7 +82,7 @@ final class SegmentReader {
   /// Reads an unverified block. A failure is recorded on the replica before it is returned.
   ///
   /// @param lastResort true if no other replica can supply the block
-  Future<byte[]> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
+  Future<Buffer> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
     return streamFor(replica, stripe, lastResort)
         .readBlock(stripe)
         .recover(cause ->

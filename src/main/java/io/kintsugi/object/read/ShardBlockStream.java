@@ -8,7 +8,6 @@ import io.kintsugi.contract.origin.OriginContract.ShardOpened;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.StripeLayout;
@@ -27,11 +26,10 @@ final class ShardBlockStream {
   private final long shardBytes;
   private final int lastBlock;
   private final ByteStreamSource source;
-  private final TreeMap<Integer, Promise<byte[]>> pendingReads = new TreeMap<>();
-  private final TreeMap<Integer, byte[]> bufferedBlocks = new TreeMap<>();
+  private final TreeMap<Integer, Promise<Buffer>> pendingReads = new TreeMap<>();
+  private final TreeMap<Integer, Buffer> bufferedBlocks = new TreeMap<>();
   private int nextBlock;
-  private byte @Nullable [] partialBlock;
-  private int filledBytes;
+  private @Nullable Buffer partialBlock;
   private boolean paused;
   private boolean opened;
   private boolean ended;
@@ -109,7 +107,7 @@ final class ShardBlockStream {
   }
 
   /// Returns a block, at most once. Fails with the origin's error, or `CORRUPT` on a size mismatch.
-  Future<byte[]> readBlock(int block) {
+  Future<Buffer> readBlock(int block) {
     var buffered = bufferedBlocks.remove(block);
     if (buffered != null) {
       resumeIfNeeded();
@@ -118,7 +116,7 @@ final class ShardBlockStream {
     if (failure != null) {
       return Future.failedFuture(failure);
     }
-    Promise<byte[]> promise = Promise.promise();
+    Promise<Buffer> promise = Promise.promise();
     pendingReads.put(block, promise);
     resumeIfNeeded();
     return promise.future();
@@ -144,28 +142,25 @@ final class ShardBlockStream {
         return;
       }
       int blockBytes = stripeLayout.blockBytes(nextBlock);
-      if (partialBlock == null && bytes.length() - position >= blockBytes) {
-        deliver(BlockBufferPool.takeOwnership(bytes, position, position + blockBytes));
-        position += blockBytes;
-        continue;
+      if (partialBlock == null && position == 0 && bytes.length() == blockBytes) {
+        deliver(bytes);
+        break;
       }
-      var block = partialBlock == null ? new byte[blockBytes] : partialBlock;
+      var block = partialBlock == null ? Buffer.buffer(blockBytes) : partialBlock;
       partialBlock = block;
-      int length = Math.min(bytes.length() - position, block.length - filledBytes);
-      bytes.getBytes(position, position + length, block, filledBytes);
+      int length = Math.min(bytes.length() - position, blockBytes - block.length());
+      block.appendBuffer(bytes, position, length);
       position += length;
-      filledBytes += length;
-      if (filledBytes == block.length) {
+      if (block.length() == blockBytes) {
         deliver(block);
       }
     }
     pauseIfIdle();
   }
 
-  private void deliver(byte[] block) {
+  private void deliver(Buffer block) {
     int number = nextBlock++;
     partialBlock = null;
-    filledBytes = 0;
     var promise = pendingReads.remove(number);
     if (promise == null) {
       bufferedBlocks.put(number, block);

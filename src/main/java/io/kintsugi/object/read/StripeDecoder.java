@@ -1,6 +1,8 @@
 package io.kintsugi.object.read;
 
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.erasure.ReedSolomonCodec;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.StripeLayout;
@@ -8,32 +10,17 @@ import io.kintsugi.format.WriteId;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
 public record StripeDecoder(
     WriteId writeId, StripeLayout stripeLayout, int stripe, int from, int to) {
   /// An unverified block and its shard index.
-  public static final class SourceBlock {
-    private final int index;
-    private final byte[] block;
-
-    public SourceBlock(int index, byte[] block) {
-      this.index = index;
-      this.block = block;
-    }
-
-    public int index() {
-      return index;
-    }
-
-    public byte[] block() {
-      return block;
-    }
-  }
+  public record SourceBlock(int index, Buffer block) {}
 
   public sealed interface Outcome {
-    /// The requested bytes in order. The buffers take over the source blocks as leases.
+    /// The requested bytes in order. The source blocks must no longer be used.
     record Decoded(List<Buffer> buffers) implements Outcome {}
 
     /// These blocks failed verification, so nothing was decoded.
@@ -42,12 +29,13 @@ public record StripeDecoder(
 
   public record Finding(int index, ShardBlock.BlockStatus verdict) {}
 
-  /// Verifies the blocks, reconstructs missing data cells and extracts the range.
+  /// Verifies the blocks, reconstructs missing data cells and extracts the range. Nothing is copied
+  /// unless a cell is missing.
   ///
-  /// @param sourceBlocks in index order: all data shards that overlap the range, or any k shards
-  public Outcome decode(List<SourceBlock> sourceBlocks) {
+  /// @param sources in index order: all data shards that overlap the range, or any k shards
+  public Outcome decode(List<SourceBlock> sources) {
     var findings = new ArrayList<Finding>();
-    for (var source : sourceBlocks) {
+    for (var source : sources) {
       var verdict = verify(source);
       if (verdict != ShardBlock.BlockStatus.GOOD) {
         findings.add(new Finding(source.index(), verdict));
@@ -56,15 +44,34 @@ public record StripeDecoder(
     if (!findings.isEmpty()) {
       return new Outcome.Corrupt(List.copyOf(findings));
     }
-    return new Outcome.Decoded(sliceRange(reconstructCells(sourceBlocks)));
+    return new Outcome.Decoded(
+        sliceRange(
+            needsRebuild(sources)
+                ? rebuild(sources)
+                : index -> sources.get(index - firstCell()).block()));
+  }
+
+  /// Returns false if the sources are exactly the cells of the range. With k = 1, every shard is a
+  /// full replica.
+  boolean needsRebuild(List<SourceBlock> sources) {
+    return stripeLayout.geometry().k() > 1
+        && (sources.size() != lastCell() - firstCell() + 1
+            || sources.getFirst().index() != firstCell()
+            || sources.getLast().index() != lastCell());
+  }
+
+  private int firstCell() {
+    return from / stripeLayout.cellBytes(stripe);
+  }
+
+  private int lastCell() {
+    return (to - 1) / stripeLayout.cellBytes(stripe);
   }
 
   private ShardBlock.BlockStatus verify(SourceBlock source) {
     var geometry = stripeLayout.geometry();
     return ShardBlock.verify(
-        source.block(),
-        0,
-        source.block().length,
+        ZeroCopyBuffers.view(source.block()),
         writeId,
         source.index(),
         geometry.k(),
@@ -73,41 +80,43 @@ public record StripeDecoder(
         stripeLayout.cellBytes(stripe));
   }
 
-  /// Returns the blocks by shard index, including every data shard that overlaps the range.
-  private byte[][] reconstructCells(List<SourceBlock> sourceBlocks) {
+  /// Returns the block of each data shard that overlaps the range. The codec works on arrays.
+  private IntFunction<Buffer> rebuild(List<SourceBlock> sources) {
     var geometry = stripeLayout.geometry();
     int cellBytes = stripeLayout.cellBytes(stripe);
+    int blockBytes = StripeLayout.BLOCK_HEADER_BYTES + cellBytes;
     var shards = new byte[geometry.n()][0];
-    if (geometry.k() == 1) {
-      // With k = 1, every shard is a full replica.
-      shards[0] = sourceBlocks.getFirst().block();
-      return shards;
+    for (var source : sources) {
+      shards[source.index()] = BlockBufferPool.acquire(blockBytes);
+      source.block().getBytes(shards[source.index()]);
+      BufferLease.release(source.block());
     }
-    sourceBlocks.forEach(source -> shards[source.index()] = source.block());
     int[] missing =
-        IntStream.rangeClosed(from / cellBytes, (to - 1) / cellBytes)
+        IntStream.rangeClosed(firstCell(), lastCell())
             .filter(index -> shards[index].length == 0)
             .toArray();
     if (missing.length > 0) {
       for (int index : missing) {
-        shards[index] = BlockBufferPool.acquire(StripeLayout.BLOCK_HEADER_BYTES + cellBytes);
+        shards[index] = BlockBufferPool.acquire(blockBytes);
       }
-      int[] sources = sourceBlocks.stream().mapToInt(SourceBlock::index).toArray();
+      int[] present = sources.stream().mapToInt(SourceBlock::index).toArray();
       ReedSolomonCodec.of(geometry.k(), geometry.m())
-          .rebuild(shards, sources, missing, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
+          .rebuild(shards, present, missing, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
     }
-    return shards;
+    IntStream.range(0, shards.length)
+        .filter(index -> index < firstCell() || index > lastCell())
+        .forEach(index -> BlockBufferPool.release(shards[index]));
+    return index -> BlockBufferPool.lease(shards[index], 0, blockBytes);
   }
 
-  private List<Buffer> sliceRange(byte[][] shards) {
+  private List<Buffer> sliceRange(IntFunction<Buffer> blocks) {
     int cellBytes = stripeLayout.cellBytes(stripe);
     var buffers = new ArrayList<Buffer>();
     for (int position = from; position < to; ) {
       int cellOffset = position % cellBytes;
       int length = Math.min(to - position, cellBytes - cellOffset);
-      buffers.add(
-          BlockBufferPool.lease(
-              shards[position / cellBytes], StripeLayout.BLOCK_HEADER_BYTES + cellOffset, length));
+      int start = StripeLayout.BLOCK_HEADER_BYTES + cellOffset;
+      buffers.add(BufferLease.narrow(blocks.apply(position / cellBytes), start, start + length));
       position += length;
     }
     return buffers;

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads the requested bytes of one stripe, with failover and hedging.
 ///
-/// The reader selects sources again whenever a block arrives, fails, is late or fails verification,
-/// and decodes as soon as all selected blocks are present. If too few shards remain, it retries the
+/// The reader selects sources again whenever a block fails, is late or fails verification, and
+/// decodes as soon as all selected blocks are present. If too few shards remain, it retries the
 /// unresponsive ones before it fails.
 final class StripeReader {
   /// When most reads are slow, this node is probably the bottleneck, so they are replaced only
@@ -51,7 +51,7 @@ final class StripeReader {
   private final Map<ShardReplica, OriginRating> ratings = new HashMap<>();
 
   private final Map<ShardReplica, BlockRequest> requests = new LinkedHashMap<>();
-  private final Map<ShardReplica, byte[]> arrived = new HashMap<>();
+  private final Map<ShardReplica, Buffer> arrived = new HashMap<>();
   private final Map<ShardReplica, KintsugiException> failed = new HashMap<>();
   private final Set<ShardReplica> late = new HashSet<>();
 
@@ -61,6 +61,7 @@ final class StripeReader {
   /// The replaced replicas that caused an additional read.
   private final Set<ShardReplica> hedged = new HashSet<>();
 
+  private List<ShardReplica> selected = List.of();
   private RuntimeEnvironment.@Nullable Timer hedgeTimer;
   private int streamsOpened;
   private int retries;
@@ -158,6 +159,7 @@ final class StripeReader {
   private void readOrDecode(
       List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
     var replicas = shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
+    selected = replicas;
     if (replicas.stream().allMatch(arrived::containsKey)) {
       decode(replicas);
       return;
@@ -187,8 +189,21 @@ final class StripeReader {
           if (block.succeeded() || late.contains(replica)) {
             recordLatency(replica);
           }
-          onStateChanged();
+          if (!isUneventful()) {
+            onStateChanged();
+          } else if (arrived.size() == selected.size()) {
+            decode(selected);
+          }
         });
+  }
+
+  /// Returns whether only the first selection was requested and nothing speaks against it.
+  private boolean isUneventful() {
+    return !busy
+        && !done.future().isComplete()
+        && requests.size() == selected.size()
+        && failed.isEmpty()
+        && selected.stream().noneMatch(ShardReplica::isSuspect);
   }
 
   /// Records the latency if this was the first block of its stream.
@@ -314,8 +329,9 @@ final class StripeReader {
                 new StripeDecoder.SourceBlock(
                     replica.location().index(), Objects.requireNonNull(arrived.get(replica))))
             .toList();
-    int bytes = reads.size() * range.layout().cellBytes(stripe);
-    OrderedComputeQueue.run(env, bytes, () -> decoder.decode(reads))
+    // Checksums alone cost less than a thread switch, and far less than sending the data.
+    int rebuildBytes = decoder.needsRebuild(reads) ? k * range.layout().cellBytes(stripe) : 0;
+    OrderedComputeQueue.run(env, rebuildBytes, () -> decoder.decode(reads))
         .onSuccess(outcome -> onDecoded(replicas, outcome))
         .onFailure(done::tryFail);
   }

@@ -30,6 +30,9 @@ public record ShardHandle(
   /// The size of the buffers that reads return.
   static final int BUFFER_BYTES = BlockBufferPool.BLOCK_BYTES;
 
+  /// Shorter reads go to the heap, where they occupy only their own length.
+  private static final int MIN_POOLED_BYTES = 16 * 1024;
+
   private record OpenResult(
       StorageDriver.ReadHandle file,
       StorageDriver.ReadHandle shard,
@@ -54,12 +57,21 @@ public record ShardHandle(
     static final Prefetch NONE = new Prefetch(0, 0);
   }
 
-  static Future<ShardHandle> openFile(ShardOrigin origin, String name) {
+  static Future<ShardHandle> openFile(ShardOrigin origin, String name, Prefetch prefetch) {
     return origin
         .runChecked(
-            () -> prepareFile(origin.driver().openRead(name), Prefetch.NONE),
+            () -> prepareFile(origin.driver().openRead(name), prefetch),
             lateResult -> origin.closeAsync(lateResult.file()))
         .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
+  }
+
+  /// Opens, reads and closes a standalone file in one task. The handle cannot read anything else.
+  static Future<ShardHandle> readFile(ShardOrigin origin, String name, Prefetch range) {
+    return origin.runChecked(() -> {
+      try (var file = origin.driver().openRead(name)) {
+        return read(file, file, range).toHandle(() -> {});
+      }
+    });
   }
 
   /// Opens a standalone file, bypassing the page cache. Prefetches only if the backend favors large
@@ -134,7 +146,9 @@ public record ShardHandle(
 
   private static List<Buffer> read(StorageDriver.ReadHandle file, long offset, int lengthBytes)
       throws DriverException {
-    var borrowed = lengthBytes > BUFFER_BYTES ? file.readPooled(offset, lengthBytes) : null;
+    // Direct I/O borrows a huge page, which a single block would waste.
+    int minPooledBytes = file.prefersLargeReads() ? BUFFER_BYTES : MIN_POOLED_BYTES;
+    var borrowed = lengthBytes > minPooledBytes ? file.readPooled(offset, lengthBytes) : null;
     if (borrowed != null) {
       return split(borrowed);
     }

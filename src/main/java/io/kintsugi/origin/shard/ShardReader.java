@@ -8,6 +8,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.RangeStreamer;
+import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.pack.PackHandleCache;
@@ -24,8 +25,6 @@ public final class ShardReader extends RangeStreamer {
 
   /// Uncached reads get no kernel read-ahead, so they are larger: up to half the receiver's window.
   private static final int MIN_UNCACHED_READ_BYTES = 2 * BUFFER_BYTES;
-
-  private static final int MAX_PREFETCH_BYTES = 64 * 1024;
 
   private final ShardOrigin origin;
   private final ReadShard request;
@@ -87,22 +86,22 @@ public final class ShardReader extends RangeStreamer {
   private static Future<ShardHandle> open(
       ShardOrigin origin, PackHandleCache handles, ReadShard request) {
     var packLocation = request.packLocation();
+    // A range of at most one block is read by the task that opens the shard.
+    boolean oneBlock = request.lengthBytes() <= BUFFER_BYTES;
+    var range =
+        oneBlock ? new Prefetch(request.offset(), (int) request.lengthBytes()) : Prefetch.NONE;
     if (packLocation != null) {
-      return ShardHandle.openPacked(origin, handles, packLocation, prefetchRange(request));
+      return ShardHandle.openPacked(origin, handles, packLocation, range);
     }
     if (!request.uncached()) {
-      return ShardHandle.openFile(origin, request.name());
+      // Closing a remote file takes a round trip, which the response should not wait for.
+      return oneBlock && origin.driver() instanceof LocalDriver
+          ? ShardHandle.readFile(origin, request.name(), range)
+          : ShardHandle.openFile(origin, request.name(), range);
     }
     long length = Math.min(request.lengthBytes(), request.ticket().windowBytes());
     return ShardHandle.openUncached(
         origin, request.name(), new Prefetch(request.offset(), (int) length));
-  }
-
-  /// A short range is read by the task that opens the shard.
-  private static Prefetch prefetchRange(ReadShard request) {
-    return request.lengthBytes() <= MAX_PREFETCH_BYTES
-        ? new Prefetch(request.offset(), (int) request.lengthBytes())
-        : Prefetch.NONE;
   }
 
   private static Future<ShardOpened> onOpenFailed(

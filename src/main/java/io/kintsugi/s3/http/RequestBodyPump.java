@@ -28,7 +28,8 @@ public final class RequestBodyPump {
   }
 
   /// @param checksumHeaders the verified checksums for the last batch, otherwise null
-  private record DecodedBatch(Buffer payload, @Nullable Map<String, String> checksumHeaders) {}
+  private record DecodedBatch(
+      List<Buffer> payload, @Nullable Map<String, String> checksumHeaders) {}
 
   private static final int MIN_BATCH_BYTES = 64 * 1024;
   private static final int MAX_BUFFERED_CHUNKS = 256;
@@ -130,29 +131,36 @@ public final class RequestBodyPump {
       target.onDrain(this::pump);
       return;
     }
-    var batch = buffered;
+    var batch = buffered.size() > 1 + bufferedBytes / MAX_INLINE_BYTES ? concatenate() : buffered;
     int batchBytes = bufferedBytes;
     boolean last = ended;
     buffered = new ArrayList<>();
     bufferedBytes = 0;
-    resumeIfPaused();
-    if (batchBytes <= MAX_INLINE_BYTES) {
-      decodeInline(batch, batchBytes, last);
-      return;
+    if (batchBytes <= MAX_INLINE_BYTES || !verifier.hashesPayload()) {
+      decodeInline(batch, last);
+    } else {
+      busy = true;
+      env.compute(() -> decode(batch, last))
+          .onFailure(this::stop)
+          .onSuccess(decoded -> {
+            busy = false;
+            forward(decoded);
+          });
     }
-    busy = true;
-    env.compute(() -> decode(batch, batchBytes, last))
-        .onFailure(this::stop)
-        .onSuccess(decoded -> {
-          busy = false;
-          forward(decoded);
-        });
+    resumeIfPaused();
   }
 
-  private void decodeInline(List<Buffer> batch, int batchBytes, boolean last) {
+  /// Joins small buffers, because each one becomes a stream frame.
+  private List<Buffer> concatenate() {
+    var joined = Buffer.buffer(bufferedBytes);
+    buffered.forEach(joined::appendBuffer);
+    return List.of(joined);
+  }
+
+  private void decodeInline(List<Buffer> batch, boolean last) {
     DecodedBatch decoded;
     try {
-      decoded = decode(batch, batchBytes, last);
+      decoded = decode(batch, last);
     } catch (S3GatewayException error) {
       stop(error);
       return;
@@ -161,21 +169,21 @@ public final class RequestBodyPump {
   }
 
   private void resumeIfPaused() {
-    if (paused && !ended) {
+    if (paused && !ended && !isDone()) {
       paused = false;
       resumeRequest();
     }
   }
 
-  private DecodedBatch decode(List<Buffer> batch, int batchBytes, boolean last) {
-    var bytes = new byte[batchBytes];
-    int position = 0;
+  private DecodedBatch decode(List<Buffer> batch, boolean last) {
+    var payload = new ArrayList<Buffer>();
     for (var buffer : batch) {
-      buffer.getBytes(bytes, position);
-      position += buffer.length();
+      var bytes = ZeroCopyBuffers.toArray(buffer, 0, buffer.length());
+      int payloadBytes = verifier.update(bytes, bytes.length);
+      if (payloadBytes > 0) {
+        payload.add(ZeroCopyBuffers.wrap(bytes, 0, payloadBytes));
+      }
     }
-    int payloadBytes = verifier.update(bytes, batchBytes);
-    var payload = ZeroCopyBuffers.wrap(bytes, 0, payloadBytes);
     return new DecodedBatch(payload, last ? verifier.finish() : null);
   }
 
@@ -183,9 +191,7 @@ public final class RequestBodyPump {
     if (isDone()) {
       return;
     }
-    if (decoded.payload().length() > 0) {
-      target.write(decoded.payload());
-    }
+    decoded.payload().forEach(target::write);
     if (decoded.checksumHeaders() != null) {
       done.tryComplete(decoded.checksumHeaders());
     } else {

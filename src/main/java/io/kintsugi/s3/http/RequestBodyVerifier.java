@@ -96,6 +96,10 @@ public final class RequestBodyVerifier {
     }
   }
 
+  boolean hashesPayload() {
+    return chunked != null || sha256 != null || md5 != null || declared != null;
+  }
+
   /// Decodes the first `length` bytes in place, hashes the payload and returns its length.
   int update(byte[] bytes, int length) {
     int payloadBytes = chunked == null ? length : chunked.decode(bytes, length);

@@ -21,6 +21,7 @@ import io.vertx.core.streams.ReadStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -69,7 +70,7 @@ public final class S3Exchange {
     this.idleTracker = idleTracker;
     this.metrics = metrics;
     body = request;
-    id = "%016X".formatted(env.random().nextLong());
+    id = HexFormat.of().withUpperCase().toHexDigits(env.random().nextLong());
     // The request id doubles as the trace id, so it finds all log lines of the request.
     TraceContext.set(id);
     startNanos = env.nanos();

@@ -48,11 +48,16 @@ public final class HttpHeaderFormat {
 
   /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
   public static String encodeValue(String value) {
-    if (value.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == DELETE)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");
+    boolean ascii = true;
+    for (int i = 0; i < value.length(); i++) {
+      char c = value.charAt(i);
+      if ((c < ' ' && c != '\t') || c == DELETE) {
+        throw S3GatewayException.of(
+            S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");
+      }
+      ascii &= c < 0x80;
     }
-    return value.chars().allMatch(c -> c < 0x80)
+    return ascii
         ? value
         : new String(value.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
   }

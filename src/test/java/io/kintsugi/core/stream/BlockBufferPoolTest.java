@@ -30,13 +30,16 @@ class BlockBufferPoolTest {
   }
 
   @Test
-  void takesOwnershipWithoutCopyOnlyFromLeasedBuffer() {
+  void narrowedBufferTakesOverTheLease() {
     var block = new byte[BLOCK_BYTES];
-    assertThat(BlockBufferPool.takeOwnership(ZeroCopyBuffers.wrap(block), 0, BLOCK_BYTES))
-        .isNotSameAs(block);
+    block[70] = 7;
+    var leased = BlockBufferPool.lease(block, 6, 100);
 
-    var leased = BlockBufferPool.lease(block, 0, BLOCK_BYTES);
-    assertThat(BlockBufferPool.takeOwnership(leased, 0, BLOCK_BYTES)).isSameAs(block);
-    assertThat(BlockBufferPool.takeOwnership(leased, 0, BLOCK_BYTES)).isNotSameAs(block);
+    var narrowed = BufferLease.narrow(leased, 64, 66);
+    BufferLease.release(leased);
+    assertThat(narrowed.getBytes()).containsExactly(7, 0);
+
+    BufferLease.release(narrowed);
+    assertThat(block[0]).as("poisoned on release").isNotZero();
   }
 }

@@ -75,7 +75,8 @@ class StripeBufferProperties {
   private static List<StripeDecoder.SourceBlock> reads(StripeBuffer stripe, int shards) {
     return IntStream.range(0, stripe.blocks().length)
         .filter(index -> (shards >> index & 1) != 0)
-        .mapToObj(index -> new StripeDecoder.SourceBlock(index, stripe.blocks()[index]))
+        .mapToObj(
+            index -> new StripeDecoder.SourceBlock(index, Buffer.buffer(stripe.blocks()[index])))
         .toList();
   }
 
@@ -104,7 +105,10 @@ class StripeBufferProperties {
     var stripe = encodeStripes(stripeLayout, body, random).getFirst();
     var reads = anyK(stripe, geometry, random);
     var victim = reads.get(random.nextInt(reads.size()));
-    victim.block()[random.nextInt(victim.block().length)] ^= (byte) (1 << random.nextInt(8));
+    int position = random.nextInt(victim.block().length());
+    victim
+        .block()
+        .setByte(position, (byte) (victim.block().getByte(position) ^ (1 << random.nextInt(8))));
     var outcome =
         new StripeDecoder(WRITE, stripeLayout, 0, 0, stripeLayout.stripeBytes(0)).decode(reads);
     assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Corrupt.class);
@@ -152,7 +156,7 @@ class StripeBufferProperties {
     Collections.shuffle(indexes, random);
     return indexes.subList(0, geometry.k()).stream()
         .sorted()
-        .map(index -> new StripeDecoder.SourceBlock(index, stripe.blocks()[index]))
+        .map(index -> new StripeDecoder.SourceBlock(index, Buffer.buffer(stripe.blocks()[index])))
         .toList();
   }
 }

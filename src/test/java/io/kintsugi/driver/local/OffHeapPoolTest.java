@@ -7,31 +7,31 @@ import java.util.ArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-class HugePagePoolTest {
+class OffHeapPoolTest {
 
   @Test
   @Timeout(60)
   void limitsLeasesAndReclaimsLeakedPermits() throws Exception {
     var leases = new ArrayList<StorageDriver.BorrowedBuffer>();
-    while (leases.size() < HugePagePool.MAX_LEASES) {
+    while (leases.size() < OffHeapPool.HUGE_PAGES.maxLeases()) {
       leases.add(awaitLease());
     }
-    assertThat(HugePagePool.tryLease()).isNull();
+    assertThat(OffHeapPool.HUGE_PAGES.tryLease()).isNull();
 
     var leaked = leases.removeLast().bytes();
     leases.add(awaitLease());
 
     assertThat(leases.getLast().bytes()).isNotSameAs(leaked);
-    assertThat(HugePagePool.tryLease()).isNull();
+    assertThat(OffHeapPool.HUGE_PAGES.tryLease()).isNull();
     leases.forEach(page -> page.release().run());
   }
 
   private static StorageDriver.BorrowedBuffer awaitLease() throws InterruptedException {
-    var page = HugePagePool.tryLease();
+    var page = OffHeapPool.HUGE_PAGES.tryLease();
     while (page == null) {
       System.gc();
       Thread.sleep(10);
-      page = HugePagePool.tryLease();
+      page = OffHeapPool.HUGE_PAGES.tryLease();
     }
     return page;
   }
