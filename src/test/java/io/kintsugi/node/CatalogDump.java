@@ -33,7 +33,7 @@ record CatalogDump(List<String> changes, Map<String, List<String>> rows) {
     var rows = new TreeMap<String, List<String>>();
     rows.put("bucket", read(catalog, "bucket", NO_KEY, ""));
     rows.put("bucket_document", read(catalog, "bucket_document", NO_KEY, ""));
-rows.put("origin", read(catalog, "origin", NO_KEY, ""));
+    rows.put("origin", read(catalog, "origin", NO_KEY, ""));
     rows.put("policy", read(catalog, "policy", NO_KEY, ""));
     rows.put("upload", read(catalog, "upload", VERSION_KEY, BUCKET_JOIN));
     rows.put("version", read(catalog, "version", VERSION_KEY, BUCKET_JOIN));

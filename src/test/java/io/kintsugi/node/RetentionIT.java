@@ -150,7 +150,7 @@ class RetentionIT {
     assertThatThrownBy(() ->
             s3.putBucketLifecycleConfiguration(
                 b -> b.bucket("uploads").lifecycleConfiguration(c -> c.rules(tagged))))
-        .hasMessageContaining("Tag is not implemented");
+        .hasMessageContaining("cannot select delete markers or uploads");
     s3.deleteBucketLifecycle(b -> b.bucket("uploads"));
     assertThatThrownBy(() -> s3.getBucketLifecycleConfiguration(b -> b.bucket("uploads")))
         .hasMessageContaining("lifecycle configuration does not exist");
