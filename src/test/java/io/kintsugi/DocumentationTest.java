@@ -4,10 +4,14 @@ import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.config.NodeOptions;
+import io.kintsugi.s3.protocol.S3Operation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -16,6 +20,40 @@ import picocli.CommandLine;
 /// Checks reference pages against the code.
 class DocumentationTest {
   private static final Pattern CLASS_NAME = Pattern.compile("`([A-Z][a-z0-9]\\w+)`");
+
+  /// The names that the AWS API reference has for operations whose records are named differently.
+  private static final Map<String, String> AWS_OPERATION_NAMES =
+      Map.ofEntries(
+          Map.entry("ListObjectsV1", "ListObjects"),
+          Map.entry("ListUploads", "ListMultipartUploads"),
+          Map.entry("CreateUpload", "CreateMultipartUpload"),
+          Map.entry("CompleteUpload", "CompleteMultipartUpload"),
+          Map.entry("AbortUpload", "AbortMultipartUpload"),
+          Map.entry("GetBucketLifecycle", "GetBucketLifecycleConfiguration"),
+          Map.entry("PutBucketLifecycle", "PutBucketLifecycleConfiguration"),
+          Map.entry("GetOwnershipControls", "GetBucketOwnershipControls"),
+          Map.entry("PutOwnershipControls", "PutBucketOwnershipControls"),
+          Map.entry("DeleteOwnershipControls", "DeleteBucketOwnershipControls"));
+
+  @Test
+  void s3ReferenceListsExactlyTheSupportedOperations() throws IOException {
+    var documented =
+        Files.readAllLines(Path.of("docs/reference/s3.md")).stream()
+            .dropWhile(line -> !line.startsWith("| Operation |"))
+            .takeWhile(line -> line.startsWith("|"))
+            .skip(2)
+            .flatMap(line -> Arrays.stream(line.split("\\|", -1)[1].strip().split(", ", -1)));
+    var parsed =
+        Arrays.stream(S3Operation.class.getDeclaredClasses())
+            .filter(type -> type.isRecord() && S3Operation.class.isAssignableFrom(type))
+            .filter(type -> type != S3Operation.GetBucketSetting.class)
+            .map(type ->
+                AWS_OPERATION_NAMES.getOrDefault(type.getSimpleName(), type.getSimpleName()));
+    // HeadObject and PostObject are parsed as GetObject and PutObject.
+    assertThat(documented)
+        .containsExactlyInAnyOrderElementsOf(
+            Stream.concat(parsed, Stream.of("HeadObject", "PostObject")).toList());
+  }
 
   @ParameterizedTest
   @ValueSource(strings = {"docs/reference/requirements.md", "docs/design/fault-testing.md"})
