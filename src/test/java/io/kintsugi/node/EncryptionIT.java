@@ -206,6 +206,24 @@ class EncryptionIT {
   }
 
   @Test
+  void copyComputesChecksumOfPlaintext() {
+    var body = text(SECRET, 300_000);
+    put(BUCKET, "summed", Mode.SSE_C, body);
+
+    var copied =
+        s3.copyObject(b ->
+            b.sourceBucket(BUCKET)
+                .sourceKey("summed")
+                .destinationBucket(BUCKET)
+                .destinationKey("summed-copy")
+                .checksumAlgorithm("SHA256")
+                .overrideConfiguration(withSource(Mode.SSE_C, Mode.SSE_S3.write)));
+
+    assertThat(copied.copyObjectResult().checksumSHA256())
+        .isEqualTo(base64(Digests.newDigest("SHA-256").digest(body)));
+  }
+
+  @Test
   void selfCopyChangesEncryptionOnlyOnRequest() {
     var body = text(SECRET, 1000);
     put(BUCKET, "self", Mode.SSE_C, body);
@@ -358,6 +376,7 @@ class EncryptionIT {
             .destinationKey("a")
             .overrideConfiguration(withSource(Mode.SSE_C, Map.of())));
     assertThat(treeDirectory.resolve("a")).hasBinaryContent(body);
+    assertContent("files", "a", Mode.PLAIN, body);
     s3.copyObject(b ->
         b.sourceBucket("files")
             .sourceKey("a")
@@ -392,6 +411,35 @@ class EncryptionIT {
       assertThat(filesContaining(directory, forbidden)).isEmpty();
     }
     assertThat(String.join("\n", node.outputLines())).doesNotContain(forbidden);
+  }
+
+  @Test
+  @Tag("long")
+  void offlineCacheServesCiphertextWhenShardsAreLost() throws Exception {
+    var body = text(SECRET, 654_321);
+    put(BUCKET, "cached", Mode.SSE_C, body);
+    assertContent(BUCKET, "cached", Mode.SSE_C, body);
+    var versionId =
+        new NodeDatabase(data)
+            .query("SELECT replace(version_id::text, '-', '') FROM object WHERE key = 'cached'")
+            .getFirst();
+
+    await("object cached")
+        .atMost(TIMEOUT)
+        .ignoreExceptions()
+        .until(() -> {
+          try (var files = Files.walk(data.resolve("cache"))) {
+            return files.anyMatch(file -> file.endsWith(versionId));
+          }
+        });
+
+    for (var shard : new NodeShardFiles(data).shards(BUCKET, "cached")) {
+      Files.delete(shard);
+    }
+
+    assertContent(BUCKET, "cached", Mode.SSE_C, body);
+    assertRange("cached", Mode.SSE_C, body, 400_000, 500_000);
+    s3.deleteObject(b -> b.bucket(BUCKET).key("cached"));
   }
 
   private static List<String> filesContaining(String directory, List<String> texts)

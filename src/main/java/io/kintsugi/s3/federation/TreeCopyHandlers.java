@@ -1,6 +1,7 @@
 package io.kintsugi.s3.federation;
 
 import io.kintsugi.common.checksum.ChecksumCalculator;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeWriteContract;
@@ -139,7 +140,9 @@ public final class TreeCopyHandlers {
   private static ObjectInfo targetInfo(
       S3RequestHead head, ObjectInfo source, @Nullable ObjectInfo replacement) {
     var info = replacement == null ? source : replacement;
-    var headers = ObjectHeaders.parseCopyOptions(head).targetHeaders(source, replacement);
+    var headers =
+        EncryptionMetadata.strip(
+            ObjectHeaders.parseCopyOptions(head).targetHeaders(source, replacement));
     return new ObjectInfo(
         source.sizeBytes(), "", info.contentType(), headers, info.metadata(), info.created());
   }
