@@ -35,22 +35,26 @@ public final class PackScanRepository {
 
   /// Skip-scans the index from pack to pack instead of reading every shard. A null `$3` selects all
   /// origins.
+  ///
+  /// The origin only starts and ends the walk. As a condition of each seek, it would make
+  /// PostgreSQL read the index from the origin's first shard every time.
   private static final String LIST_PACKS =
       """
       WITH RECURSIVE walk AS (
         (SELECT origin_id, container FROM location
-          WHERE container IS NOT NULL AND (origin_id, container) > ($1, $2)
-            AND ($3::text IS NULL OR origin_id = $3)
+          WHERE container IS NOT NULL AND (origin_id, container) > (
+                  greatest($1::text COLLATE "C", $3::text),
+                  CASE WHEN $3::text > $1::text COLLATE "C" THEN '' ELSE $2::text END)
           ORDER BY origin_id, container LIMIT 1)
         UNION ALL
         SELECT n.origin_id, n.container FROM walk CROSS JOIN LATERAL (
           SELECT origin_id, container FROM location
            WHERE container IS NOT NULL
              AND (origin_id, container) > (walk.origin_id, walk.container)
-             AND ($3::text IS NULL OR origin_id = $3)
            ORDER BY origin_id, container LIMIT 1) n
+         WHERE $3::text IS NULL OR walk.origin_id = $3
       )
-      SELECT origin_id, container FROM walk LIMIT $4
+      SELECT origin_id, container FROM walk WHERE $3::text IS NULL OR origin_id = $3 LIMIT $4
       """;
 
   private static final String IN_PACKS =
