@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// Decides which directories are also keys.
 ///
 /// In S3, `a/` is a key only if a client created it. A directory is therefore a key, or marker, if
-/// the catalog records it as one. An empty directory is one too, because it would otherwise be
-/// invisible in recursive listings and could not be deleted.
+/// the catalog records it as one. A directory that is empty on all sources is one too, because it
+/// would otherwise be invisible in recursive listings and could not be deleted.
 @Pure
 public final class DirectoryMarkers {
   /// The MD5 of no bytes.
@@ -31,7 +31,7 @@ public final class DirectoryMarkers {
   public static @Nullable Entry toEntry(
       List<SourceListEntry> directories, List<TreeObject> objects) {
     if (directories.isEmpty()
-        || (objects.isEmpty() && directories.stream().noneMatch(SourceListEntry::emptyDirectory))) {
+        || (objects.isEmpty() && !directories.stream().allMatch(SourceListEntry::emptyDirectory))) {
       return null;
     }
     var first = directories.getFirst();

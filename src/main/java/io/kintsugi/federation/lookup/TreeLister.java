@@ -136,9 +136,9 @@ public final class TreeLister {
                     "Cannot read " + unreadable.path() + ": " + unreadable.reason());
               }
               cursor.skipped().stream().limit(MAX_PAGE_SIZE - skipped.size()).forEach(skipped::add);
-              return withoutImplicitDirectories(items)
-                  .<Void>map(kept -> {
-                    merger.add(source, kept);
+              return loadMarkers(items)
+                  .<Void>map(_ -> {
+                    merger.add(source, items);
                     if (cursor.isExhausted()) {
                       merger.end(source);
                     }
@@ -151,21 +151,11 @@ public final class TreeLister {
             });
   }
 
-  /// Drops the directories that are not markers, before they count towards the page size.
-  private Future<List<SourceListEntry>> withoutImplicitDirectories(List<SourceListEntry> items) {
+  /// Directories that are not markers must be known before they count towards the page size.
+  private Future<?> loadMarkers(List<SourceListEntry> items) {
     var keys =
         items.stream().filter(TreeLister::isDescribedDirectory).map(SourceListEntry::key).toList();
-    return locator
-        .findObjects(tree, keys)
-        .map(found -> {
-          objects.putAll(found);
-          return items.stream()
-              .filter(item ->
-                  !isDescribedDirectory(item)
-                      || item.emptyDirectory()
-                      || found.containsKey(item.key()))
-              .toList();
-        });
+    return locator.findObjects(tree, keys).onSuccess(objects::putAll);
   }
 
   private static boolean isDescribedDirectory(SourceListEntry item) {
@@ -174,6 +164,10 @@ public final class TreeLister {
 
   private void addRow(List<SourceListEntry> group) {
     var key = group.getFirst().key();
+    if (isDescribedDirectory(group.getFirst())
+        && DirectoryMarkers.toEntry(group, objects.getOrDefault(key, List.of())) == null) {
+      return;
+    }
     var common = scope.commonPrefix(key);
     if (common == null) {
       rows.add(new Row(key, group));
