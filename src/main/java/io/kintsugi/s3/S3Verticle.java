@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.vertx.core.ThreadingModel;
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.core.VertxEnvironment;
@@ -33,6 +34,10 @@ public final class S3Verticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
+    if (context.threadingModel() != ThreadingModel.EVENT_LOOP) {
+      throw new IllegalArgumentException(
+          "The S3 gateway works on its connections directly. Set its threadingModel to EVENT_LOOP.");
+    }
     var config = S3GatewayConfig.parse(config());
     return loadSecret(config)
         .compose(secret -> listen(config, secret))

@@ -19,14 +19,18 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Sends a node with a small heap many times more data than it can hold. The node must reject the
 /// excess with 503 and keep running.
 class OverloadIT {
   private static final String BUCKET = "overload";
   private static final int CLIENTS = 600;
+  private static final int IDLE_CLIENTS = 5_000;
   private static final int TIMEOUT_MILLIS = 120_000;
   private static final byte[] OBJECT = NodeS3Client.randomBytes(1, 8 << 20);
 
@@ -73,16 +77,7 @@ class OverloadIT {
 
   @Test
   void excessDownloadsReceiveSlowDownWhileClientsDoNotRead() throws Exception {
-    URI url;
-    try (var presigner = NodeS3Client.presigner(node.s3Url())) {
-      url =
-          presigner
-              .presignGetObject(p ->
-                  p.signatureDuration(Duration.ofMinutes(5))
-                      .getObjectRequest(b -> b.bucket(BUCKET).key("stored")))
-              .url()
-              .toURI();
-    }
+    var url = presignDownload();
     var sockets = new ArrayList<Socket>();
     try {
       for (int i = 0; i < CLIENTS; i++) {
@@ -97,6 +92,83 @@ class OverloadIT {
       for (var socket : sockets) {
         socket.close();
       }
+    }
+  }
+
+  @Test
+  void idleConnectionsAndUnfinishedHeadsDoNotLockOutOthers() throws Exception {
+    var url = URI.create(node.s3Url());
+    var sockets = new ArrayList<Socket>();
+    try {
+      for (int i = 0; i < IDLE_CLIENTS; i++) {
+        sockets.add(new Socket(url.getHost(), url.getPort()));
+        // Parsed, these heads would be larger than the heap.
+        if (i % 10 == 0) {
+          var head = "GET / HTTP/1.1\r\n" + "a:\r\n".repeat(12_000);
+          sockets.getLast().getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
+        }
+      }
+      s3.put(BUCKET, "meanwhile", OBJECT);
+      assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
+      assertThat(node.heapBytes()).isLessThan(200L << 20);
+    } finally {
+      for (var socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  /// The clients stay connected and, in an upload, send a byte now and then. They occupy all
+  /// memory, and must lose it well before the idle timeout of 60 seconds.
+  @ParameterizedTest
+  @ValueSource(strings = {"PUT", "GET"})
+  @Tag("long")
+  void slowTransfersYieldTheirMemory(String method) throws Exception {
+    var upload = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "slow");
+    var sockets = new ArrayList<Socket>();
+    try {
+      for (int i = 0; i < 100; i++) {
+        sockets.add(
+            method.equals("PUT")
+                ? sendHead(method, upload, OBJECT.length)
+                : sendHead(method, presignDownload(), 0));
+      }
+      var statuses = new ArrayList<Integer>();
+      await()
+          .atMost(Duration.ofSeconds(45))
+          .pollDelay(Duration.ofSeconds(1))
+          .pollInterval(Duration.ofMillis(500))
+          .until(() -> {
+            if (method.equals("PUT")) {
+              sockets.forEach(OverloadIT::sendByte);
+            }
+            statuses.add(upload(upload));
+            return statuses.getLast() == 200;
+          });
+      assertThat(statuses).containsOnly(503, 200);
+    } finally {
+      for (var socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  private static void sendByte(Socket socket) {
+    try {
+      socket.getOutputStream().write(0);
+    } catch (IOException expected) {
+      // The node has rejected this client.
+    }
+  }
+
+  private static URI presignDownload() throws Exception {
+    try (var presigner = NodeS3Client.presigner(node.s3Url())) {
+      return presigner
+          .presignGetObject(p ->
+              p.signatureDuration(Duration.ofMinutes(5))
+                  .getObjectRequest(b -> b.bucket(BUCKET).key("stored")))
+          .url()
+          .toURI();
     }
   }
 

@@ -227,14 +227,14 @@ class S3FormUploadTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true, EntityTooLarge", "false, AccessDenied"})
-  void rejectsLargeFileWithoutWaitingForItsEnd(boolean signed, String code) throws IOException {
+  @CsvSource({"b-1, true, EntityTooLarge", "b-1, false, AccessDenied", "b-2, true, NoSuchBucket"})
+  void rejectsLargeFileWithoutWaitingForItsEnd(String bucket, boolean signed, String code) throws IOException {
     var fields =
         signed
-            ? SignedForm.fields("b-1", "rejected", "[\"content-length-range\", 0, 200000],")
+            ? SignedForm.fields(bucket, "rejected", "[\"content-length-range\", 0, 200000],")
             : Map.of("key", "rejected");
     try (var client = new RawS3Client(gateway.port)) {
-      client.send(head("localhost", "/b-1", 1_000_000_000));
+      client.send(head("localhost", "/" + bucket, 1_000_000_000));
       client.send(Arrays.copyOf(SignedForm.body(fields, new byte[400_000]), 300_000));
       assertRejected(client.receive(), code);
     }

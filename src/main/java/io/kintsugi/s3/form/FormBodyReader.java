@@ -104,7 +104,7 @@ final class FormBodyReader {
     if (ended) {
       finish();
     } else {
-      exchange.idleTracker().restart();
+      exchange.idleTracker().resume();
       exchange.request().resume();
     }
   }

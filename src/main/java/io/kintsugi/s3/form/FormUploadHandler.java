@@ -80,7 +80,12 @@ public final class FormUploadHandler {
           var size = checkPolicy(form, requireNonNull(put.bucket()));
           return pipeline
               .authorize(exchange, authenticated, put)
-              .map(context -> new Upload(form, put, context, size));
+              .map(context -> {
+                if (context.documents().isAvailable()) {
+                  context.documents().requireExists();
+                }
+                return new Upload(form, put, context, size);
+              });
         });
   }
 

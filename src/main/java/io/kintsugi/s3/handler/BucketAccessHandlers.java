@@ -145,7 +145,7 @@ public final class BucketAccessHandlers {
     return respond(context, xml);
   }
 
-  private static PublicAccessBlock parseBlock(XmlElement root) {
+  static PublicAccessBlock parseBlock(XmlElement root) {
     root.allowOnly(
         Stream.of(PublicAccessBlock.Flag.values())
             .map(PublicAccessBlock.Flag::wireName)
@@ -162,7 +162,7 @@ public final class BucketAccessHandlers {
     return new PublicAccessBlock(flags);
   }
 
-  private static ObjectOwnership parseOwnership(XmlElement root, BucketAccessRules rules) {
+  static ObjectOwnership parseOwnership(XmlElement root, BucketAccessRules rules) {
     var rule = root.allowOnly("Rule").requiredChild("Rule").allowOnly("ObjectOwnership");
     var ownership = ObjectOwnership.fromWireName(rule.requiredText("ObjectOwnership").strip());
     if (ownership == null) {

@@ -46,7 +46,7 @@ public final class BucketEncryptionHandlers {
   }
 
   /// `BucketKeyEnabled` is accepted because, as in S3, it has no effect on SSE-S3.
-  private static String parseAlgorithm(XmlElement document) {
+  static String parseAlgorithm(XmlElement document) {
     var rule =
         document.allowOnly("Rule").requiredChild("Rule").allowOnly(DEFAULT, BUCKET_KEY, BLOCKED);
     var blocked = rule.child(BLOCKED);

@@ -21,6 +21,7 @@ public final class ConnectionIdleTracker {
   private int activeRequests;
   private long lastActivityNanos;
   private long progressNanos;
+  private long suspendedLagNanos;
   private long pendingWriteBytes;
   private long headBytes;
   private long bodyBytes;
@@ -49,6 +50,7 @@ public final class ConnectionIdleTracker {
   void onRequestStarted() {
     activeRequests++;
     onIdle = this::close;
+    restart();
     suspend();
   }
 
@@ -60,14 +62,24 @@ public final class ConnectionIdleTracker {
 
   /// Suspends the timers while the server is working.
   public void suspend() {
+    if (!serverBusy) {
+      suspendedLagNanos = env.nanos() - progressNanos;
+    }
     serverBusy = true;
   }
 
   /// Restarts the timers when the server begins to wait for the client.
-  public void restart() {
+  void restart() {
     serverBusy = false;
     lastActivityNanos = env.nanos();
     progressNanos = lastActivityNanos;
+  }
+
+  /// Like [#restart], but keeps the lag, so that a slow upload cannot clear it by causing a pause.
+  public void resume() {
+    long lagNanos = serverBusy ? suspendedLagNanos : env.nanos() - progressNanos;
+    restart();
+    progressNanos -= lagNanos;
   }
 
   public void recordProgress(long transferredBytes) {

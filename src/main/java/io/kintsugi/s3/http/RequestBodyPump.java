@@ -93,7 +93,7 @@ public final class RequestBodyPump {
   }
 
   private void resumeRequest() {
-    exchange.idleTracker().restart();
+    exchange.idleTracker().resume();
     exchange.body().resume();
   }
 
