@@ -1,6 +1,5 @@
 package io.kintsugi.s3;
 
-import io.vertx.core.ThreadingModel;
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.core.VertxEnvironment;
@@ -10,6 +9,7 @@ import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.s3.http.ConnectionLimiter;
 import io.kintsugi.web.HttpListeners;
 import io.vertx.core.Future;
+import io.vertx.core.ThreadingModel;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;

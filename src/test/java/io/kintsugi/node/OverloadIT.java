@@ -103,8 +103,8 @@ class OverloadIT {
       for (int i = 0; i < IDLE_CLIENTS; i++) {
         sockets.add(new Socket(url.getHost(), url.getPort()));
         // Parsed, these heads would be larger than the heap.
-        if (i % 10 == 0) {
-          var head = "GET / HTTP/1.1\r\n" + "a:\r\n".repeat(12_000);
+        if (i % 2 == 0) {
+          var head = "GET / HTTP/1.1\r\n" + ("a:" + "b".repeat(60) + "\r\n").repeat(500);
           sockets.getLast().getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
         }
       }

@@ -14,8 +14,7 @@ import org.junit.jupiter.api.Named;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/// Replays the seeds of the fuzz targets and the inputs that once broke them (F6).
-/// [RequestParserFuzzIT] searches for new ones.
+/// Replays the seeds of the fuzz targets (F6). [RequestParserFuzzIT] mutates them.
 class RequestParserFuzzTest {
   static List<Named<FuzzTarget>> targets() {
     return List.of(

@@ -228,7 +228,8 @@ class S3FormUploadTest {
 
   @ParameterizedTest
   @CsvSource({"b-1, true, EntityTooLarge", "b-1, false, AccessDenied", "b-2, true, NoSuchBucket"})
-  void rejectsLargeFileWithoutWaitingForItsEnd(String bucket, boolean signed, String code) throws IOException {
+  void rejectsLargeFileWithoutWaitingForItsEnd(String bucket, boolean signed, String code)
+      throws IOException {
     var fields =
         signed
             ? SignedForm.fields(bucket, "rejected", "[\"content-length-range\", 0, 200000],")

@@ -39,7 +39,7 @@ class S3HostileClientTest {
   static void start() {
     gateway =
         new S3GatewayFixture(
-            JsonObject.of("maxConnections", MAX_CONNECTIONS, "requestMemoryBytes", 4_000_000));
+            JsonObject.of("maxConnections", MAX_CONNECTIONS, "requestMemoryBytes", 1_000_000));
     s3 = gateway.client();
     s3.createBucket(b -> b.bucket("b-1"));
   }
@@ -92,20 +92,20 @@ class S3HostileClientTest {
     assertThat(newest.receive().status()).isEqualTo(403);
   }
 
-  /// Each of these heads takes about a megabyte once it is parsed.
+  /// Each of these heads takes about 65 kB once it is parsed.
   @Test
   void boundsTheMemoryOfUnfinishedHeads() throws IOException {
-    for (int i = 0; i < 20; i++) {
-      connect().send("GET / HTTP/1.1\r\n" + "a:\r\n".repeat(8_000));
+    for (int i = 0; i < 40; i++) {
+      connect().send("GET / HTTP/1.1\r\n" + "a:\r\n".repeat(500));
     }
-    await().atMost(Duration.ofSeconds(30)).until(() -> countOpen() <= 4);
+    await().atMost(Duration.ofSeconds(30)).until(() -> countOpen() <= 16);
   }
 
   @Test
   void answeredRequestsHoldNoMemory() throws IOException {
     var client = connect();
     for (int i = 0; i < 30; i++) {
-      client.send("GET / HTTP/1.1\r\nHost: h\r\n" + "a:\r\n".repeat(1_000) + "\r\n");
+      client.send("GET / HTTP/1.1\r\nHost: h\r\n" + "a:\r\n".repeat(500) + "\r\n");
       assertThat(client.receive().status()).isEqualTo(403);
     }
   }
@@ -163,6 +163,8 @@ class S3HostileClientTest {
   void rejectsOversizedHead() throws IOException {
     connect().send("GET / HTTP/1.1\r\nHost: h\r\nx: " + "a".repeat(33_000) + "\r\n\r\n");
     assertThat(clients.getLast().receive().status()).isEqualTo(431);
+    connect().send("GET / HTTP/1.1\r\n" + "a:\r\n".repeat(600));
+    assertThat(clients.getLast().receive().status()).isEqualTo(431);
     connect().send("GET /" + "a".repeat(17_000) + " HTTP/1.1\r\nHost: h\r\n\r\n");
     assertThat(clients.getLast().receive().status()).isEqualTo(414);
   }
@@ -194,6 +196,9 @@ class S3HostileClientTest {
     return Stream.of(
         "<!DOCTYPE ROOT [" + entities + "]><ROOT>&e11;</ROOT>",
         "<!DOCTYPE ROOT [<!ENTITY e SYSTEM 'file:///etc/passwd'>]><ROOT>&e;</ROOT>",
+        "<!DOCTYPE ROOT [\u0001]><ROOT/>",
+        "<!DOCTYPE ROOT [<!-- ",
+        "<?xml version='1.0' encoding='unknown'?><ROOT/>",
         "<!DOCTYPE ROOT SYSTEM 'http://127.0.0.1:1/'><ROOT/>",
         "<ROOT>" + "<a>".repeat(1_000) + "</a>".repeat(1_000) + "</ROOT>");
   }

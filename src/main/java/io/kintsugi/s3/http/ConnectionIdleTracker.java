@@ -44,6 +44,7 @@ public final class ConnectionIdleTracker {
   void close() {
     setHeldBytes(0, 0);
     closed = true;
+    decoder.discard();
     ChannelAccess.forceClose(connection);
   }
 

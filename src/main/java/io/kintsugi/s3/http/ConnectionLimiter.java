@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps idle and slow clients from exhausting the connections and memory of one gateway instance.
@@ -23,6 +23,10 @@ public final class ConnectionLimiter {
 
   /// How far a transfer may lag while other requests are rejected for lack of memory.
   private static final long MAX_CONTENDED_LAG_NANOS = Duration.ofSeconds(5).toNanos();
+
+  /// Added to every lag, so that a connection that has only just begun to hold memory has a cost.
+  private static final double BASE_LAG_NANOS = 1e9;
+
 
   /// The limits of one gateway instance.
   ///
@@ -49,10 +53,7 @@ public final class ConnectionLimiter {
         connection, new ConnectionIdleTracker(env, connection, http, this::addHeldBytes));
     connection.closeHandler(_ -> close(connection));
     if (connections.size() > limits.maxConnections()) {
-      var added = connections.get(connection);
-      if (!closeSlowest(tracker -> !tracker.equals(added))) {
-        close(connection);
-      }
+      closeCostliest(_ -> 1);
     }
   }
 
@@ -81,29 +82,28 @@ public final class ConnectionLimiter {
     heldBytes += bytes;
     boolean closable = bytes > 0;
     while (closable && heldBytes > limits.maxHeldBytes()) {
-      long averageBytes = heldBytes / Math.max(1, connections.size());
-      closable = closeSlowest(tracker -> tracker.heldBytes() >= averageBytes);
+      closable = closeCostliest(ConnectionIdleTracker::heldBytes);
     }
   }
 
-  /// Returns false if the server is working for all eligible connections.
-  private boolean closeSlowest(Predicate<ConnectionIdleTracker> eligible) {
+  /// Closes the connection with the largest product of lag and use of the exhausted resource.
+  /// Returns false if the server is working for all connections that use it.
+  private boolean closeCostliest(ToLongFunction<ConnectionIdleTracker> use) {
     long now = env.nanos();
-    HttpConnection slowest = null;
-    long maxLagNanos = -1;
+    HttpConnection costliest = null;
+    double maxCost = 0;
     for (var entry : connections.entrySet()) {
       var tracker = entry.getValue();
-      if (tracker.isWaitingForClient()
-          && tracker.lagNanos(now) > maxLagNanos
-          && eligible.test(tracker)) {
-        slowest = entry.getKey();
-        maxLagNanos = tracker.lagNanos(now);
+      double cost = (tracker.lagNanos(now) + BASE_LAG_NANOS) * use.applyAsLong(tracker);
+      if (tracker.isWaitingForClient() && cost > maxCost) {
+        costliest = entry.getKey();
+        maxCost = cost;
       }
     }
-    if (slowest != null) {
-      close(slowest);
+    if (costliest != null) {
+      close(costliest);
     }
-    return slowest != null;
+    return costliest != null;
   }
 
   private void close(HttpConnection connection) {

@@ -1,5 +1,8 @@
 package io.kintsugi.s3.http;
 
+import org.jspecify.annotations.Nullable;
+import io.netty.handler.codec.http.TooLongHttpHeaderException;
+import io.netty.handler.codec.http.HttpMessage;
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
 
 import io.netty.buffer.ByteBuf;
@@ -16,9 +19,11 @@ import java.util.function.LongConsumer;
 
 /// An HTTP decoder that estimates the heap that incomplete and pipelined request heads occupy.
 ///
-/// The size limit of a head is not enough: 32 KiB of empty headers become more than a megabyte of
-/// objects, which an anonymous client can hold on every connection by never finishing the request.
+/// The size limit of a head is not enough, because an anonymous client can hold that much on every
+/// connection by never finishing the request. The number of headers is limited too: 32 KiB of empty
+/// ones would become more than a megabyte of objects.
 final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
+  private static final int MAX_HEADERS = 512;
   private static final int HEADER_OVERHEAD_BYTES = 128;
   private static final int REQUEST_OVERHEAD_BYTES = 1024;
 
@@ -28,6 +33,8 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
   /// The sizes of the complete heads that have no response yet, oldest first.
   private final Deque<Long> unanswered = new ArrayDeque<>(1);
 
+  private @Nullable HttpMessage incompleteHead;
+  private int headerCount;
   private boolean rejected;
   private long unansweredBytes;
   private long incompleteBytes;
@@ -43,7 +50,17 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
   }
 
   @Override
+  protected HttpMessage createMessage(String[] initialLine) {
+    headerCount = 0;
+    incompleteHead = super.createMessage(initialLine);
+    return incompleteHead;
+  }
+
+  @Override
   protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+    if (++headerCount > MAX_HEADERS) {
+      throw new TooLongHttpHeaderException("The request has more than " + MAX_HEADERS + " headers");
+    }
     incompleteBytes += HEADER_OVERHEAD_BYTES;
     return super.splitHeaderName(line, start, length);
   }
@@ -66,6 +83,7 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
       lineBufferBytes = Math.max(lineBufferBytes, Math.min(consumedBytes, maxLineBytes));
     }
     if (decodedHead) {
+      incompleteHead = null;
       checkTransferEncoding((HttpRequest) output.get(firstMessage));
       unanswered.add(incompleteBytes + REQUEST_OVERHEAD_BYTES);
       unansweredBytes += incompleteBytes + REQUEST_OVERHEAD_BYTES;
@@ -83,6 +101,15 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
       rejected = true;
       request.setDecoderResult(
           DecoderResult.failure(new IllegalArgumentException("Unsupported Transfer-Encoding")));
+    }
+  }
+
+  /// Frees the incomplete head and ignores further input. Netty releases a closed connection only
+  /// after it has read from all other ready ones, which may be thousands.
+  void discard() {
+    rejected = true;
+    if (incompleteHead != null) {
+      incompleteHead.headers().clear();
     }
   }
 
