@@ -27,7 +27,6 @@ public final class ConnectionLimiter {
   /// Added to every lag, so that a connection that has only just begun to hold memory has a cost.
   private static final double BASE_LAG_NANOS = 1e9;
 
-
   /// The limits of one gateway instance.
   ///
   /// @param maxHeldBytes the memory for request heads and buffered bodies

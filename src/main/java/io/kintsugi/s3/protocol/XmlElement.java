@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.MissingResourceException;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,8 @@ public record XmlElement(
         }
       }
       reader.close();
-    } catch (XMLStreamException _) {
+    } catch (XMLStreamException | MissingResourceException _) {
+      // The JDK lacks the message for an invalid character in a DTD.
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
     }
     if (root == null || !root.name().equals(rootName)) {

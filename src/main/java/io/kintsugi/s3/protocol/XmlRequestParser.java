@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.MissingResourceException;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
@@ -177,7 +178,8 @@ public final class XmlRequestParser {
         var reader = FACTORY.createXMLStreamReader(new ByteArrayInputStream(document));
         read(root, reader);
         reader.close();
-      } catch (XMLStreamException e) {
+      } catch (XMLStreamException | MissingResourceException e) {
+        // The JDK lacks the message for an invalid character in a DTD.
         throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
       }
     }
