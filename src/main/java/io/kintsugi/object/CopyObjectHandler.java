@@ -89,8 +89,11 @@ final class CopyObjectHandler {
   }
 
   private static boolean isSelfCopy(CopyObject request) {
-    return request.sourceVersionId() == null
-        && request.sourceBucket().equals(request.bucket())
+    return request.sourceVersionId() == null && isSameKey(request);
+  }
+
+  private static boolean isSameKey(CopyObject request) {
+    return request.sourceBucket().equals(request.bucket())
         && request.sourceKey().equals(request.key());
   }
 
@@ -140,11 +143,12 @@ final class CopyObjectHandler {
         clusterKey, customerKey, entry.bucket(), entry.key(), entry.info().headers());
   }
 
-  /// Clients copy an object onto itself to change its metadata, which must not decrypt it.
+  /// Clients copy an object onto itself to change its metadata or to restore a version, which must
+  /// not decrypt it.
   private static @Nullable EncryptionRequest targetEncryption(
       CopyObject request, @Nullable DataKey sourceKey) {
     boolean keepsSseS3 =
-        isSelfCopy(request) && sourceKey != null && sourceKey.mode() == EncryptionMode.SSE_S3;
+        isSameKey(request) && sourceKey != null && sourceKey.mode() == EncryptionMode.SSE_S3;
     return request.encryption() == null && keepsSseS3
         ? EncryptionRequest.SSE_S3
         : request.encryption();

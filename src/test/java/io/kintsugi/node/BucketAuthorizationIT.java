@@ -220,6 +220,51 @@ class BucketAuthorizationIT {
     assertThat(anonymousGet("copy")).isEqualTo(200);
   }
 
+  @Test
+  void copyCannotBringInTagsThatThePolicyForbids() {
+    put(ann, "open", r -> r.tagging("class=open"));
+    put(ann, "closed", r -> r.tagging("class=closed"));
+    var read = statement("Allow", BOB, "Get*", "/*", "{}");
+    var write = statement("Allow", BOB, "PutObject", "/*", "{}");
+    setPolicy(read, write);
+    assertThat(copy(bob, "open", _ -> {})).isEqualTo(DENIED);
+    assertThat(copy(bob, "open", r -> r.taggingDirective("REPLACE"))).isEqualTo(OK);
+    assertThat(copy(bob, "public/a", _ -> {})).isEqualTo(OK);
+
+    var open = "{'StringEquals':{'s3:RequestObjectTag/class':'open'}}";
+    for (var action : List.of("PutObject", "PutObjectTagging")) {
+      setPolicy(statement("Deny", EVERYONE, action, "/*", open));
+      assertThat(copy(ann, "closed", _ -> {})).isEqualTo(OK);
+      assertThat(copy(ann, "open", _ -> {})).isEqualTo(DENIED);
+      assertThat(ann.getObjectTagging(r -> r.bucket(bucket).key("copy")).tagSet())
+          .extracting(Tag::value)
+          .containsExactly("closed");
+    }
+  }
+
+  @Test
+  void multipartUploadKeepsTheTagsThatThePolicyRequired() {
+    var untagged = "{'StringNotEquals':{'s3:RequestObjectTag/class':'closed'}}";
+    setPolicy(statement("Deny", EVERYONE, "PutObject", "/*", untagged));
+    var id =
+        ann.createMultipartUpload(r ->
+                r.bucket(bucket)
+                    .key("k")
+                    .tagging("class=closed")
+                    .overrideConfiguration(
+                        c -> c.putHeader("x-amz-copy-source", bucket + "/public/a")))
+            .uploadId();
+    var etag =
+        ann.uploadPart(r -> r.bucket(bucket).key("k").uploadId(id).partNumber(1), BODY).eTag();
+    var part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+    ann.completeMultipartUpload(
+        r -> r.bucket(bucket).key("k").uploadId(id).multipartUpload(u -> u.parts(part)));
+
+    assertThat(ann.getObjectTagging(r -> r.bucket(bucket).key("k")).tagSet())
+        .extracting(Tag::value)
+        .containsExactly("closed");
+  }
+
   private String tag(S3Client caller, String value) {
     var tag = Tag.builder().key("class").value(value).build();
     return outcome(() ->

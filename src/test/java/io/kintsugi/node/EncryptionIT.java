@@ -233,6 +233,16 @@ class EncryptionIT {
 
     selfCopy(MetadataDirective.REPLACE, with(Map.of()));
     assertContent(BUCKET, "self", Mode.SSE_S3, body);
+
+    var restored =
+        s3.copyObject(b ->
+            b.sourceBucket(BUCKET)
+                .sourceKey("self")
+                .sourceVersionId("null")
+                .destinationBucket(BUCKET)
+                .destinationKey("self"));
+    assertThat(restored.serverSideEncryptionAsString()).isEqualTo("AES256");
+    assertContent(BUCKET, "self", Mode.SSE_S3, body);
   }
 
   private static void selfCopy(

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Parses and verifies an AWS Signature Version 2 from the `Authorization` header or a presigned
@@ -63,10 +64,30 @@ record SigV2Signature(
     if (SigV4Signature.isPresigned(head) || (authorization != null && isPresigned(head))) {
       throw SigV4Signature.multipleMechanisms();
     }
+    requireUnambiguous(head, rawPath);
     var resource = hostBucket == null ? rawPath : "/" + hostBucket + rawPath;
     return authorization == null
         ? fromQuery(head, resource)
         : fromHeader(head, resource, authorization.substring(SCHEME.length()));
+  }
+
+  /// The string to sign joins its parts without escaping them. The holder of a URL could otherwise
+  /// keep its signature valid while moving the end of the bucket name into the key, or hiding a
+  /// parameter such as `versionId` in another one.
+  private static void requireUnambiguous(S3RequestHead head, String rawPath) {
+    if (!rawPath.startsWith("/") || head.params().stream().anyMatch(SigV2Signature::hidesParam)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT,
+          "The path or a parameter is ambiguous in Signature Version 2. Use Version 4.");
+    }
+  }
+
+  private static boolean hidesParam(S3RequestHead.Param param) {
+    return isSignedParam(param.name())
+        && (param.name().contains("=")
+            || Stream.of((param.name() + "=" + param.value()).split("&", -1))
+                .skip(1)
+                .anyMatch(pair -> isSignedParam(pair.split("=", 2)[0])));
   }
 
   private static SigV2Signature fromHeader(S3RequestHead head, String resource, String credential) {

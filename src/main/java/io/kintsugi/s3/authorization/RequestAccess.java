@@ -109,6 +109,35 @@ public final class RequestAccess {
     requireWithBody(new S3ConditionValues.BodyValues(Map.of(), mode, retainUntil, legalHold));
   }
 
+  /// Decides on a copy as if its request had set the tags that it takes from its source. Throws
+  /// AccessDenied.
+  public void requireInheritedTags(S3Operation.CopyObject copy, Map<String, String> tags) {
+    if (tags.isEmpty()) {
+      return;
+    }
+    var values = new S3ConditionValues.BodyValues(tags, null, null, null);
+    var write =
+        new Check(new RequiredAccess(S3Action.PUT_OBJECT, copy.bucket(), copy.key(), null), rules);
+    require(write, decide(write, null, values));
+    requireImplied(write, S3Action.PUT_OBJECT_TAGGING, values);
+  }
+
+  /// Requires a further action for the object that a write creates. WRITE in the bucket's ACL
+  /// includes setting the ACL and the tags of that object.
+  void requireImplied(Check write, S3Action action, S3ConditionValues.@Nullable BodyValues body) {
+    var object = write.access();
+    var check =
+        new Check(new RequiredAccess(action, object.bucket(), object.key(), null), write.rules());
+    var decision = decide(check, Map.of(), body);
+    boolean included =
+        decision == AccessDecision.DENIED_BY_DEFAULT
+            && (action == S3Action.PUT_OBJECT_ACL || action == S3Action.PUT_OBJECT_TAGGING)
+            && decide(write, null, body) == AccessDecision.ALLOWED_BY_ACL;
+    if (!included) {
+      require(check, decision);
+    }
+  }
+
   private void requireWithBody(S3ConditionValues.BodyValues body) {
     if (objectCheck != null) {
       require(objectCheck, decide(objectCheck, authorizedAttributes, body));

@@ -211,7 +211,7 @@ public final class S3AccessControl {
     var acl = requested == null ? AccessControlList.ownerOnly(owner) : requested;
     for (var action :
         impliedActions(context, access, write, acl.sharesBeyond(owner, rules.owner()))) {
-      requireImplied(access, write, action);
+      access.requireImplied(write, action, null);
     }
     if (isTree.test(write.access().bucket())) {
       AclValidator.requireDefaultForTree(rules, acl, owner);
@@ -253,21 +253,6 @@ public final class S3AccessControl {
       actions.add(S3Action.PUT_OBJECT_LEGAL_HOLD);
     }
     return actions;
-  }
-
-  /// WRITE in the bucket's ACL includes setting the ACL and the tags of the new object.
-  private static void requireImplied(RequestAccess access, Check write, S3Action action) {
-    var object = write.access();
-    var check =
-        new Check(new RequiredAccess(action, object.bucket(), object.key(), null), write.rules());
-    var decision = access.decide(check, Map.of());
-    boolean included =
-        decision == AccessDecision.DENIED_BY_DEFAULT
-            && (action == S3Action.PUT_OBJECT_ACL || action == S3Action.PUT_OBJECT_TAGGING)
-            && access.decide(write, null) == AccessDecision.ALLOWED_BY_ACL;
-    if (!included) {
-      access.require(check, decision);
-    }
   }
 
   /// A write that is conditional on an ETag tells its caller something about the content.

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// it. Otherwise a client could meet a condition with a header that has no effect, or evade one
 /// with another spelling.
 ///
-/// @param body the values that the request body supplies, or null until it has been read
+/// @param body the values from the request body or the source of a copy, or null until known
 record S3ConditionValues(
     HttpConditionValues http,
     S3RequestHead head,
@@ -161,7 +161,7 @@ record S3ConditionValues(
   }
 
   private BodyValues lock() {
-    if (body != null) {
+    if (body != null && !createsObject()) {
       return body;
     }
     return createsObject()

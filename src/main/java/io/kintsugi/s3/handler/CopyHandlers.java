@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.CopyOptions;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.StoredHeaders;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -27,12 +28,18 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Handles CopyObject and UploadPartCopy between regular buckets.
 public final class CopyHandlers {
   private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
   private static final String SOURCE_VERSION_ID = "x-amz-copy-source-version-id";
+
+  /// A copy restarts if its source is replaced after the tags were authorized.
+  private static final int MAX_ATTEMPTS = 5;
 
   private final RuntimeEnvironment env;
   private final KeepAliveResponse keepAlive;
@@ -60,8 +67,7 @@ public final class CopyHandlers {
     }
     var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
     var response =
-        checkSourceConditions(head, source)
-            .compose(condition -> requestCopy(context, copy, condition, info))
+        authorizeAndCopy(context, copy, info)
             .map(stored -> {
               var exchange = context.exchange();
               VersionStateHeaders.addExpiration(context, copy.key(), stored.info());
@@ -86,11 +92,51 @@ public final class CopyHandlers {
         || !ObjectHeaders.parseCopyOptions(head).equals(CopyOptions.NONE);
   }
 
+  private Future<ObjectContract.ObjectStored> authorizeAndCopy(
+      S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo info) {
+    var inherited = NewVersionAttributes.inheritedByCopy(context);
+    if (!inherited.isEmpty() && context.exchange().access().rules().hasPolicy()) {
+      return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
+    }
+    var attributes = NewVersionAttributes.of(context);
+    return checkSourceConditions(context.head(), copy.source())
+        .compose(condition -> requestCopy(context, copy, condition, info, attributes, inherited));
+  }
+
+  /// Applies the target's policy to the source's tags. The copy gets exactly the tags that were
+  /// authorized, and is pinned to the content that had them.
+  private Future<ObjectContract.ObjectStored> copyWithAuthorizedTags(
+      S3RequestContext context,
+      S3Operation.CopyObject copy,
+      @Nullable ObjectInfo info,
+      int attemptsLeft) {
+    var access = context.exchange().access();
+    var source = copy.source();
+    var attributes = new HashMap<>(NewVersionAttributes.of(context));
+    return findSource(
+            new CopySource(source.bucket(), source.key(), access.pinVersion(source.versionId())),
+            ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX))
+        .compose(found -> {
+          var tags = VersionAttributes.tags(found.attributes());
+          access.requireInheritedTags(copy, tags);
+          attributes.putAll(VersionAttributes.ofTags(tags));
+          var condition = new WritePrecondition(found.etag(), null);
+          return requestCopy(context, copy, condition, info, attributes, List.of());
+        })
+        .recover(cause ->
+            attemptsLeft > 1 && KintsugiException.from(cause).is(FailureReason.SOURCE)
+                ? copyWithAuthorizedTags(context, copy, info, attemptsLeft - 1)
+                : Future.failedFuture(cause));
+  }
+
+  /// @param inherited the name prefixes of the attributes to take from the source
   private Future<ObjectContract.ObjectStored> requestCopy(
       S3RequestContext context,
       S3Operation.CopyObject copy,
       WritePrecondition condition,
-      @Nullable ObjectInfo info) {
+      @Nullable ObjectInfo info,
+      Map<String, String> attributes,
+      List<String> inherited) {
     var source = copy.source();
     return requestCancellable(
         context.exchange(),
@@ -105,8 +151,8 @@ public final class CopyHandlers {
             info,
             ReadPreconditions.parseWriteCondition(context.head()),
             context.exchange().id(),
-            NewVersionAttributes.of(context),
-            NewVersionAttributes.inheritedByCopy(context),
+            attributes,
+            inherited,
             ObjectHeaders.parseCopyOptions(context.head()),
             EncryptionHeaders.sourceCustomerKey(context.head()),
             RequestEncryption.forNewObject(context)));
@@ -185,13 +231,17 @@ public final class CopyHandlers {
     if (conditions.isEmpty()) {
       return Future.succeededFuture(WritePrecondition.NONE);
     }
+    return findSource(source, conditions).map(found -> new WritePrecondition(found.etag(), null));
+  }
+
+  private Future<ObjectInfo> findSource(CopySource source, ReadPreconditions conditions) {
     return env.bus()
         .request(
             CatalogContract.HEAD_OBJECT,
             new CatalogContract.HeadObject(source.bucket(), source.key(), source.versionId()))
         .compose(found ->
             conditions.evaluate(found.info()) == ReadPreconditions.Result.PROCEED
-                ? Future.succeededFuture(new WritePrecondition(found.info().etag(), null))
+                ? Future.succeededFuture(found.info())
                 : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)));
   }
 }

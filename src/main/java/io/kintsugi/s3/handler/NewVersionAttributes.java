@@ -28,8 +28,12 @@ public final class NewVersionAttributes {
         : List.of(VersionAttributes.TAG_PREFIX);
   }
 
+  /// CreateMultipartUpload, which is a POST, has no source even if it sends the header.
   private static Map<String, String> tags(S3RequestHead head) {
-    boolean inherited = head.header("x-amz-copy-source") != null && !TagSet.replacesTags(head);
+    boolean inherited =
+        head.method().equals("PUT")
+            && head.header("x-amz-copy-source") != null
+            && !TagSet.replacesTags(head);
     return inherited ? Map.of() : VersionAttributes.ofTags(TagSet.fromHeader(head));
   }
 

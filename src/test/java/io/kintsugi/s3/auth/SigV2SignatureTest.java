@@ -117,6 +117,36 @@ class SigV2SignatureTest {
         () -> authenticate("PUT", url + query, Map.of(header, value), NOW));
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "response-content-disposition=attachment%26versionId%3Dnull",
+    "response-content-disposition%3Dattachment&versionId=null",
+    "response-content-disposition%3Dattachment%26versionId=null"
+  })
+  void signedParameterCannotBeHiddenInAnother(String forged) {
+    var query = "response-content-disposition=attachment&versionId=null";
+    var url = presign("/k", "GET\n\n\n" + EXPIRES + "\n/johnsmith/k?" + query) + "&";
+    assertThat(authenticate("GET", url + query, Map.of(), NOW)).isNotNull();
+    assertRejected(
+        S3ErrorCode.INVALID_ARGUMENT, () -> authenticate("GET", url + forged, Map.of(), NOW));
+  }
+
+  @Test
+  void signedValueMayContainAnAmpersand() {
+    var url =
+        presign("/k", "GET\n\n\n" + EXPIRES + "\n/johnsmith/k?response-content-disposition=Q&A");
+    assertThat(authenticate("GET", url + "&response-content-disposition=Q%26A", Map.of(), NOW))
+        .isNotNull();
+  }
+
+  @Test
+  void bucketNameCannotBeSplitBetweenHostAndPath() {
+    var url = presign("smith/k", "PUT\n\n\n" + EXPIRES + "\n/johnsmith/k");
+    assertRejected(
+        S3ErrorCode.INVALID_ARGUMENT,
+        () -> authenticate("PUT", url, Map.of("host", "john.s3.amazonaws.com"), NOW));
+  }
+
   @Test
   void rejectsChunkSignaturesThatCannotBeVerified() {
     var mode = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD";

@@ -236,6 +236,26 @@ class SigV4SignatureTest {
     assertRejected(head, SIGNED_AT.plusSeconds(1), code);
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "x-amz-server-side-encryption-customer-key",
+    "x-amz-copy-source-server-side-encryption-customer-key"
+  })
+  void signatureMismatchDoesNotRepeatACustomerKey(String name) {
+    var signed = "host;x-amz-content-sha256;x-amz-date";
+    var inHeader = head("GET", "/", signed + ";" + name, "0".repeat(64), Map.of(name, "c2VjcmV0"));
+    var inQuery = head("GET", "/?" + name + "=c2VjcmV0", signed, "0".repeat(64), Map.of());
+    for (var request : List.of(inHeader, inQuery)) {
+      assertThatThrownBy(() -> authenticate(request, CREDENTIALS, REGION, SIGNED_AT))
+          .isInstanceOfSatisfying(
+              S3GatewayException.class,
+              e -> {
+                assertThat(e.code()).isEqualTo(SIGNATURE);
+                assertThat(e.text() + e.elements()).doesNotContain("c2VjcmV0");
+              });
+    }
+  }
+
   @Test
   void neverExposesSecret() {
     var secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
