@@ -159,8 +159,8 @@ components:
     Grants:
       type: object
       description: >-
-        Access levels by bucket or tree name. The name * covers all buckets, and .blocks is the
-        block store. Each level includes the ones before it.
+        Access levels by bucket or tree name. A prefix such as team-* covers the names that start
+        with it, * covers all, and .blocks is the block store. Each level includes the ones before it.
       additionalProperties: {type: string, enum: [read, write, owner]}
 
     GrantsChange:

@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 final class AccessValidator {
   private static final Pattern USER_NAME = Pattern.compile("[a-z0-9][a-z0-9._@-]{0,63}");
   private static final Pattern BUCKET_NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+  private static final Pattern BUCKET_PREFIX = Pattern.compile("[a-z0-9][a-z0-9.-]{0,61}\\*");
   private static final Pattern CREDENTIAL_ID = Pattern.compile("[A-Za-z0-9-]{1,32}");
   private static final Pattern DESCRIPTION = Pattern.compile("[^\\p{Cc}\\p{Cs}]{0,200}");
   private static final int MAX_GRANTS = 1_000;
@@ -44,8 +45,11 @@ final class AccessValidator {
     for (var bucket : grants.keySet()) {
       if (!bucket.equals(Principal.ALL_BUCKETS)
           && !bucket.equals(Principal.BLOCK_STORE)
-          && !BUCKET_NAME.matcher(bucket).matches()) {
-        throw invalid("grants", "must name buckets exactly, or be * or " + Principal.BLOCK_STORE);
+          && !BUCKET_NAME.matcher(bucket).matches()
+          && !BUCKET_PREFIX.matcher(bucket).matches()) {
+        throw invalid(
+            "grants",
+            "must be bucket names, prefixes such as team-*, * or " + Principal.BLOCK_STORE);
       }
     }
   }

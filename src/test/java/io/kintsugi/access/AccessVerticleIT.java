@@ -130,7 +130,7 @@ class AccessVerticleIT {
         () ->
             client.request(
                 AccessContract.SET_GRANTS,
-                new SetGrants(TOKEN, id, Map.of("logs-*", GrantLevel.READ))));
+                new SetGrants(TOKEN, id, Map.of("*-logs", GrantLevel.READ))));
     assertFails(FailureCode.NOT_FOUND, () -> remove(S3_KEY, id));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey(id));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey("\0"));

@@ -27,6 +27,7 @@ import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.Bucket;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.DeletedObject;
@@ -156,6 +157,27 @@ class BucketAuthorizationIT {
     assertThat(outcome(() -> ann.deleteBucket(r -> r.bucket(bucket)))).isEqualTo(DENIED);
     ann.deleteBucketPolicy(r -> r.bucket(bucket));
     assertThat(read(ann, "public/a")).isEqualTo(OK);
+  }
+
+  @Test
+  void prefixGrantsSeparateTenantsWhoCreateTheirOwnBuckets() {
+    var red = createKey("ann", JsonObject.of("red-*", "owner"));
+    var blue = createKey("bob", JsonObject.of("blue-*", "owner", "red-pub*", "read"));
+    Stream.of("red-data", "red-public").forEach(name -> red.createBucket(r -> r.bucket(name)));
+    blue.createBucket(r -> r.bucket("blue-data"));
+
+    assertThat(red.listBuckets().buckets())
+        .extracting(Bucket::name)
+        .containsExactly("red-data", "red-public");
+    assertThat(blue.listBuckets().buckets())
+        .extracting(Bucket::name)
+        .containsExactly("blue-data", "red-public");
+    assertThat(Stream.of("red", "redx-data", "x-red-data", "blue-new"))
+        .allMatch(name -> outcome(() -> red.createBucket(r -> r.bucket(name))).equals(DENIED));
+    assertThat(outcome(() -> blue.listObjectsV2(r -> r.bucket("red-data")))).isEqualTo(DENIED);
+    assertThat(outcome(() -> blue.listObjectsV2(r -> r.bucket("red-public")))).isEqualTo(OK);
+    assertThat(outcome(() -> blue.putObject(r -> r.bucket("red-public").key("a"), BODY)))
+        .isEqualTo(DENIED);
   }
 
   @Test

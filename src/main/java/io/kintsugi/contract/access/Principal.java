@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /// A caller and the rights of the credential that it presented.
 ///
 /// @param credentialId the token id or S3 access key; never a secret
-/// @param grants levels by bucket name or [#ALL_BUCKETS]
+/// @param grants levels by bucket name, by prefix such as `team-*`, or for [#ALL_BUCKETS]
 /// @param expires null if the credential does not expire
 public record Principal(
     String user,

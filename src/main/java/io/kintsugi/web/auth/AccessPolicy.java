@@ -21,7 +21,20 @@ public final class AccessPolicy {
   public static boolean allows(Principal principal, GrantLevel level, String bucket) {
     return allows(principal, Permission.ADMIN)
         || isGranted(principal, level, bucket)
-        || isGranted(principal, level, Principal.ALL_BUCKETS);
+        || isGrantedByPrefix(principal, level, bucket);
+  }
+
+  /// A name that ends in `*` covers every bucket that starts with the text before it.
+  private static boolean isGrantedByPrefix(Principal principal, GrantLevel level, String bucket) {
+    for (var grant : principal.grants().entrySet()) {
+      var name = grant.getKey();
+      if (name.endsWith("*")
+          && bucket.regionMatches(0, name, 0, name.length() - 1)
+          && grant.getValue().includes(level)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static boolean isGranted(Principal principal, GrantLevel level, String name) {

@@ -14,7 +14,8 @@ export function can(permission) {
 
 export function canWriteTo(bucket) {
   const grants = session.get()?.grants ?? {};
-  return can('admin') || [grants[bucket], grants['*']].some((level) => level === 'write' || level === 'owner');
+  const covers = (name) => (name.endsWith('*') ? bucket.startsWith(name.slice(0, -1)) : name === bucket);
+  return can('admin') || Object.entries(grants).some(([name, level]) => covers(name) && level !== 'read');
 }
 
 /** A template tag that escapes the values in a path or query. */

@@ -8,7 +8,7 @@ const PERMISSIONS = [
   ['monitoring:read,monitoring:write', 'View status, manage alerts'],
   ['admin', 'Administrator'],
 ];
-const GRANTS_HELP = 'bucket=level pairs, separated by commas. The levels are read, write and owner; * stands for all buckets.';
+const GRANTS_HELP = 'bucket=level pairs, separated by commas. The levels are read, write and owner; team-* stands for all buckets with that prefix, and * for all.';
 
 /** Shows a new secret. The API returns it only once. */
 function SecretDialog({ title, items }) {
