@@ -501,6 +501,14 @@ class BucketAuthorizationIT {
   }
 
   @Test
+  void repeatedCreationSucceedsOnlyWhileTheBucketIsPrivate() {
+    assertThat(outcome(() -> ann.createBucket(r -> r.bucket(bucket).acl("private")))).isEqualTo(OK);
+    ann.putBucketAcl(r -> r.bucket(bucket).acl("public-read"));
+    assertThat(outcome(() -> ann.createBucket(r -> r.bucket(bucket))))
+        .isEqualTo("BucketAlreadyOwnedByYou");
+  }
+
+  @Test
   void bucketRemembersItsCreator() {
     var otherUser = createKey("bob", JsonObject.of("*", "owner"));
     assertThat(outcome(() -> otherUser.createBucket(r -> r.bucket(bucket))))

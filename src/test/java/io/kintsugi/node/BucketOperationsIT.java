@@ -374,7 +374,10 @@ class BucketOperationsIT {
     bucket = createBucket(kind);
     put("k", "kept");
 
-    assertFails("BucketAlreadyOwnedByYou", () -> store.createBucket(bucket));
+    store.createBucket(bucket);
+    assertFails(
+        "BucketAlreadyOwnedByYou",
+        () -> store.client().createBucket(r -> r.bucket(bucket).acl("public-read")));
 
     assertThat(get("k")).isEqualTo("kept");
   }

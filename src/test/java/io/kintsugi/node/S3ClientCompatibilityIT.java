@@ -244,7 +244,8 @@ class S3ClientCompatibilityIT {
           .containsExactly("many/0", "many/1", "many/2", "many/3", "many/4", "many/5", "many/6");
       s3.deleteObject(b -> b.bucket(bucket).key("z"));
       assertThatThrownBy(() -> store.get(bucket, "z")).isInstanceOf(NoSuchKeyException.class);
-      assertThatThrownBy(() -> store.createBucket(bucket))
+      store.createBucket(bucket);
+      assertThatThrownBy(() -> s3.createBucket(b -> b.bucket(bucket).acl("public-read")))
           .isInstanceOf(BucketAlreadyOwnedByYouException.class);
       assertThatThrownBy(() -> s3.deleteBucket(b -> b.bucket(bucket)))
           .isInstanceOfSatisfying(

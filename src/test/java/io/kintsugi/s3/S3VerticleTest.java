@@ -333,7 +333,8 @@ class S3VerticleTest {
     assertThat(s3.getBucketVersioning(b -> b.bucket(bucket)).status()).isNull();
     assertThat(s3.getBucketAcl(b -> b.bucket(bucket)).grants()).hasSize(1);
     assertThat(s3.getObjectTagging(b -> b.bucket(bucket).key("k")).tagSet()).isEmpty();
-    assertThatThrownBy(() -> s3.createBucket(b -> b.bucket(bucket)))
+    assertThatThrownBy(
+            () -> s3.createBucket(b -> b.bucket(bucket).objectLockEnabledForBucket(true)))
         .satisfies(e -> assertError(e, 409, "BucketAlreadyOwnedByYou"));
     assertThatThrownBy(() -> s3.deleteBucket(b -> b.bucket(bucket)))
         .satisfies(e -> assertError(e, 409, "BucketNotEmpty"));

@@ -136,7 +136,9 @@ public final class S3AccessControl {
   /// created it, because clients such as rclone try to create the bucket before every upload.
   private static void authorizeCreateBucket(S3RequestContext context, String bucket, Check check) {
     var principal = context.authenticated().principal();
-    AccessPolicy.require(principal, check.access().action().level(), bucket);
+    if (!AccessPolicy.allows(principal, check.access().action().level(), bucket)) {
+      throw AccessPolicy.denied(GrantLevel.OWNER, bucket);
+    }
     if (context.documents().text(BucketDocumentKind.ACL) != null
         && !check.rules().owner().equals(principal.user())
         && !principal.grants().containsKey(bucket)

@@ -103,8 +103,10 @@ public final class TreeHandlers {
               "A federated bucket cannot be deleted through S3. Run 'kintsugi trees remove "
                   + bucket
                   + "'.");
-      case S3Operation.CreateBucket _ ->
-          throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+      case S3Operation.CreateBucket create -> {
+        BucketHandlers.respondToRepeatedCreate(context, create.bucket(), region);
+        yield Future.succeededFuture();
+      }
       default ->
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,

@@ -32,7 +32,7 @@ public final class BucketAccessHandlers {
   private static final int MAX_POLICY_BYTES = 20 * 1024;
   private static final String BLOCK_ROOT = "PublicAccessBlockConfiguration";
   private static final String OWNERSHIP_ROOT = "OwnershipControls";
-  private static final String OWNERSHIP_HEADER = "x-amz-object-ownership";
+  static final String OWNERSHIP_HEADER = "x-amz-object-ownership";
 
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;

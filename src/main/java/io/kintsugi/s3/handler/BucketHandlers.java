@@ -6,8 +6,10 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.authorization.AclCodec;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
@@ -20,6 +22,7 @@ import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.kintsugi.web.auth.AccessPolicy;
+import io.kintsugi.web.authorization.AccessControlList;
 import io.vertx.core.Future;
 import java.util.EnumMap;
 import java.util.Map;
@@ -81,8 +84,54 @@ public final class BucketHandlers {
                                 null,
                                 parseLocation(document),
                                 initialDocuments(context, document, accessDocuments)))))
-        .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
-        .mapEmpty();
+        .transform(created -> {
+          if (created.succeeded()) {
+            respondCreated(context, create.bucket());
+          } else if (isExistingBucket(created.cause())) {
+            respondToRepeatedCreate(context, create.bucket(), region);
+          } else {
+            return Future.failedFuture(created.cause());
+          }
+          return Future.succeededFuture();
+        });
+  }
+
+  private static boolean isExistingBucket(Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.is(FailureCode.CONFLICT) && failure.is(FailureReason.BUCKET);
+  }
+
+  /// Responds to CreateBucket for an existing bucket or tree.
+  ///
+  /// In `us-east-1`, S3 reports success to the owner and resets the ACL. This succeeds only if
+  /// there is nothing to reset or apply, and otherwise throws BucketAlreadyOwnedByYou.
+  public static void respondToRepeatedCreate(
+      S3RequestContext context, String bucket, String region) {
+    var user = context.authenticated().principal().user();
+    var rules = context.exchange().access().rules();
+    var privateAcl = AccessControlList.ownerOnly(user);
+    var head = context.head();
+    var requestedAcl = AclCodec.fromHeaders(head, user, user);
+    boolean changesNothing =
+        rules.owner().equals(user)
+            && rules.acl().equals(privateAcl)
+            && (requestedAcl == null || requestedAcl.equals(privateAcl))
+            && head.header(BucketAccessHandlers.OWNERSHIP_HEADER) == null
+            && !enablesObjectLock(context)
+            && head.header("transfer-encoding") == null
+            && head.headers().getOrDefault("content-length", "0").equals("0");
+    if (!region.equals(DEFAULT_REGION) || !context.documents().exists() || !changesNothing) {
+      throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+    }
+    respondCreated(context, bucket);
+  }
+
+  private static void respondCreated(S3RequestContext context, String bucket) {
+    context.exchange().respond(200, Map.of("Location", "/" + bucket));
+  }
+
+  private static boolean enablesObjectLock(S3RequestContext context) {
+    return "true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"));
   }
 
   /// Returns the documents that a CreateBucket request asks for.
@@ -94,7 +143,7 @@ public final class BucketHandlers {
     if (!tags.isEmpty()) {
       documents.put(BucketDocumentKind.TAGGING, TaggingHandlers.toDocument(tags));
     }
-    if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
+    if (enablesObjectLock(context)) {
       documents.put(BucketDocumentKind.OBJECT_LOCK, new ObjectLockConfiguration(null).toDocument());
     }
     return documents;
