@@ -10,7 +10,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Builds an S3 XML response. Like S3, it writes characters that XML 1.0 forbids as numeric
-/// references, so that keys are preserved exactly.
+/// references, so that keys are preserved exactly. Error documents replace them with U+FFFD,
+/// because a strict parser would otherwise lose the error code.
 @Pure
 public final class XmlWriter {
   public static final String PROLOGUE = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
@@ -21,6 +22,7 @@ public final class XmlWriter {
 
   private final StringBuilder text = new StringBuilder(512);
   private final Deque<String> openElements = new ArrayDeque<>();
+  private boolean replaceForbidden;
 
   private XmlWriter() {}
 
@@ -34,7 +36,9 @@ public final class XmlWriter {
 
   /// Starts an error document, which has no namespace.
   public static XmlWriter error() {
-    return plainDocument("Error");
+    var xml = plainDocument("Error");
+    xml.replaceForbidden = true;
+    return xml;
   }
 
   /// Starts a document without a namespace.
@@ -89,7 +93,9 @@ public final class XmlWriter {
         case '>' -> text.append("&gt;");
         case '"' -> text.append("&quot;");
         default -> {
-          if (c < ' ' || c == 0x7f || c == 0xfffe || c == 0xffff) {
+          if (replaceForbidden && isForbidden(c)) {
+            text.append('\uFFFD');
+          } else if (c < ' ' || c == 0x7f || c == 0xfffe || c == 0xffff) {
             text.append("&#").append((int) c).append(';');
           } else {
             text.append(c);
@@ -97,6 +103,10 @@ public final class XmlWriter {
         }
       }
     }
+  }
+
+  private static boolean isForbidden(char c) {
+    return (c < ' ' && c != '\t' && c != '\n' && c != '\r') || c >= 0xfffe;
   }
 
   @Override
