@@ -249,6 +249,12 @@ class OriginRegistryTest {
   @DisplayName("C6: a draining origin accepts no writes and can be removed once empty")
   void drainedOriginIsRemovedPermanently() throws Exception {
     fixture.origin("disk-1").origin("disk-2").start();
+    assertFails(
+        CONFLICT,
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        "it holds no shards, but can receive some");
     fixture.registry.usages.put("disk-2", new SpaceUsage(300, 0, 3));
     assertFails(
         CONFLICT,

@@ -527,7 +527,7 @@ public final class RestBusStubs {
         _ -> new Origins(List.of(origin("nas", HealthStatus.HEALTHY, MarkerState.OURS))));
     stubTrees();
     stubRegistry();
-    stub(OriginContract.CHECK_ORIGIN, _ -> DISK);
+    stub(OriginContract.CHECK_ORIGIN, request -> healthyOrigin(request.originId()));
     var collection =
         new GcReport(
             false,
@@ -551,7 +551,7 @@ public final class RestBusStubs {
     stub(GcContract.GET_GC_REPORT, _ -> collection);
     stub(GcContract.RUN_GC, _ -> collection);
     stub(GcContract.LEAVE_SAFE_MODE, request -> new SafeModeState(request.originId(), null));
-    stub(OriginContract.REPLACE_ORIGIN, _ -> DISK);
+    stub(OriginContract.REPLACE_ORIGIN, request -> healthyOrigin(request.originId()));
     stub(OriginHealthContract.GET_ORIGIN_HEALTH, _ -> health(null));
     stub(OriginHealthContract.FORCE_HEALTH, request -> health(request.until()));
   }
@@ -648,6 +648,10 @@ public final class RestBusStubs {
                 AT, HealthStatus.UNKNOWN, HealthStatus.HEALTHY, "probe succeeded")),
         List.of(new BreakerStats("read", "open", 16, 17, 18, 19, 20, AT)),
         DeviceHealth.UNKNOWN);
+  }
+
+  private static OriginState healthyOrigin(String id) {
+    return origin(id, HealthStatus.HEALTHY, MarkerState.OURS);
   }
 
   public static OriginState origin(String id, HealthStatus health, MarkerState marker) {

@@ -299,8 +299,11 @@ public final class RegistryRequestHandler {
               Future.failedFuture(
                   KintsugiException.of(
                           FailureCode.CONFLICT,
-                          "Origin %s is in use: %d segments have a shard on it"
-                              .formatted(id, view.usage().segments()),
+                          view.usage().segments() == 0
+                              ? "Origin %s is in use: it holds no shards, but can receive some"
+                                  .formatted(id)
+                              : "Origin %s is in use: %d segments have a shard on it"
+                                  .formatted(id, view.usage().segments()),
                           FailureReason.ORIGIN)
                       .withDetails(
                           Map.of(

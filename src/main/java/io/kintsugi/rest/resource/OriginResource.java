@@ -93,14 +93,8 @@ public final class OriginResource {
         .map(all -> {
           var origins = new JsonArray();
           List<OriginState> shards = all.resultAt(0);
-          shards.forEach(origin ->
-              origins.add(PoolJsonMapper.toJson(origin).put("role", PoolJsonMapper.role(false))));
-          files
-              .result()
-              .origins()
-              .forEach(origin ->
-                  origins.add(
-                      PoolJsonMapper.toJson(origin).put("role", PoolJsonMapper.role(true))));
+          shards.forEach(origin -> origins.add(toJson(origin, false)));
+          files.result().origins().forEach(origin -> origins.add(toJson(origin, true)));
           return RestResponse.data(new JsonObject().put("origins", origins));
         });
   }
@@ -119,9 +113,8 @@ public final class OriginResource {
                 .map(origin ->
                     RestResponse.data(
                         safeModeReason == null
-                            ? PoolJsonMapper.toJson(origin)
-                            : PoolJsonMapper.toJson(origin)
-                                .put("safe_mode_reason", safeModeReason)))
+                            ? toJson(origin, false)
+                            : toJson(origin, false).put("safe_mode_reason", safeModeReason)))
                 .orElseThrow(() ->
                     KintsugiException.of(
                         FailureCode.NOT_FOUND,
@@ -135,7 +128,7 @@ public final class OriginResource {
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
         .compose(origin ->
             origin.safeModeReason() == null
-                ? Future.succeededFuture(RestResponse.data(PoolJsonMapper.toJson(origin)))
+                ? respondWithRole(origin)
                 : reviewSafeMode(id, false).compose(result -> describe(id, result.reason())));
   }
 
@@ -152,6 +145,18 @@ public final class OriginResource {
   private Future<RestResponse> replace(RestRequest httpRequest) {
     return env.bus()
         .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(httpRequest.pathParam("id")))
-        .map(origin -> RestResponse.data(PoolJsonMapper.toJson(origin)));
+        .compose(this::respondWithRole);
+  }
+
+  /// Looks up the origin's role, which its state does not include.
+  private Future<RestResponse> respondWithRole(OriginState origin) {
+    return env.bus()
+        .request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+        .map(files -> files.origins().stream().anyMatch(file -> file.id().equals(origin.id())))
+        .map(holdsFiles -> RestResponse.data(toJson(origin, holdsFiles)));
+  }
+
+  private static JsonObject toJson(OriginState origin, boolean holdsFiles) {
+    return PoolJsonMapper.toJson(origin).put("role", PoolJsonMapper.role(holdsFiles));
   }
 }

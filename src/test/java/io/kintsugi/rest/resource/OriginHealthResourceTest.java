@@ -14,6 +14,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the origin health endpoints (B4).
 class OriginHealthResourceTest extends RestFixture {
+  @ParameterizedTest
+  @ValueSource(strings = {"check", "replace"})
+  void operationReportsTheRoleOfTheOrigin(String operation) {
+    var disk = client.call("POST", "/api/v1/origins/disk-1/" + operation, "").data();
+    assertThat(disk.getString("role")).isEqualTo("shards");
+    var nas = client.call("POST", "/api/v1/origins/nas/" + operation, "").data();
+    assertThat(nas.getString("role")).isEqualTo("files");
+  }
+
   @Test
   @DisplayName("B4: origin health details are reported")
   void reportsHealthDetails() {
