@@ -173,6 +173,15 @@ class KintsugiCliTest {
   }
 
   @Test
+  void originListExplainsWhyHealthyOriginIsNotWritable() throws Exception {
+    var origins =
+        """
+        {"origins": [{"id": "a", "health": "healthy", "writable": false, "flags": ["draining"]}]}
+        """;
+    assertThat(runWithData(origins, "origins").out()).containsPattern("false +unknown +draining");
+  }
+
+  @Test
   void printsServerHint() throws Exception {
     var error =
         """

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -320,8 +321,18 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
           origin.hasNonNull("free_bytes")
               ? UnitFormat.bytes(origin.path("free_bytes").asLong())
               : "unknown",
-          origin.hasNonNull("reason") ? origin.path("reason").asText() : "-");
+          reason(origin));
     }
     return table;
+  }
+
+  /// Falls back to the flags, which explain why a healthy origin is not writable.
+  private static String reason(JsonNode origin) {
+    if (origin.hasNonNull("reason")) {
+      return origin.path("reason").asText();
+    }
+    var flags = new StringJoiner(", ").setEmptyValue("-");
+    origin.path("flags").forEach(flag -> flags.add(flag.asText()));
+    return flags.toString();
   }
 }
