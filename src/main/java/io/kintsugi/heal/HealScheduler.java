@@ -31,8 +31,6 @@ import io.kintsugi.heal.backfill.OutageMonitor;
 import io.kintsugi.heal.backfill.RebalanceCoordinator;
 import io.kintsugi.heal.pack.PackRepairBatch;
 import io.kintsugi.heal.pack.PackRepairPlan;
-import io.kintsugi.heal.queue.BatchClaimPolicy;
-import io.kintsugi.heal.queue.ClaimPrefetchPolicy;
 import io.kintsugi.heal.queue.HealResultReporter;
 import io.kintsugi.heal.queue.HealRetryTrigger;
 import io.kintsugi.heal.repair.HealClaim;
@@ -75,6 +73,8 @@ final class HealScheduler {
   /// Smaller batches are no faster than single repairs.
   private static final int MIN_BATCH_SIZE = 4;
 
+  private static final int MAX_BATCH_SIZE = 512;
+
   /// One batch can transfer data while the other commits.
   private static final int MAX_CONCURRENT_BATCHES = 2;
 
@@ -92,8 +92,6 @@ final class HealScheduler {
   private final OutageMonitor outages;
   private final RebalanceCoordinator rebalancer;
   private final HealResultReporter resultReporter;
-  private final BatchClaimPolicy batchClaimPolicy;
-  private final ClaimPrefetchPolicy prefetchPolicy = new ClaimPrefetchPolicy();
   private final Map<Long, SegmentRepair> running = new LinkedHashMap<>();
 
   /// Claimed repairs that are waiting for a worker slot.
@@ -122,7 +120,6 @@ final class HealScheduler {
     this.keys = keys;
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
-    batchClaimPolicy = new BatchClaimPolicy(env);
     retryTrigger = new HealRetryTrigger(env, this::wake);
     throttle = new BackgroundThrottle(env);
     rebalancer =
@@ -163,7 +160,6 @@ final class HealScheduler {
   /// Scans report damage in bulk, so their reports do not count as urgent. The next poll picks up
   /// any urgent task among them.
   private void onDamageReported(DamageReported report) {
-    batchClaimPolicy.onDamageReported();
     if (report.cause() == HealCause.SCAN) {
       claimTasks();
     } else {
@@ -318,18 +314,14 @@ final class HealScheduler {
     }
     claiming = true;
     urgentWorkPossible = false;
-    var maxBatchSize = canStartBatch ? batchClaimPolicy.maxBatchSize() : null;
     var request =
         new ClaimHeals(
             owner.sessionId(),
-            canStartBatch
-                ? freeSlots
-                    + prefetchPolicy.prefetchCount(workerLimit(currentPolicies), env.nanos())
-                : 1,
+            canStartBatch ? freeSlots : 1,
             LEASE_MILLIS,
             !currentPolicies.heal().autoHealEnabled(),
             List.copyOf(running.keySet()),
-            maxBatchSize,
+            canStartBatch ? MAX_BATCH_SIZE : null,
             currentPolicies.heal().effectiveRebuildAfterMillis() == HealPolicy.NEVER
                 ? null
                 : currentPolicies.heal().effectiveRebuildAfterMillis());
@@ -340,7 +332,7 @@ final class HealScheduler {
           lastCheck = env.clock().instant();
           if (response.succeeded()) {
             lastError = null;
-            onTasksClaimed(response.result(), owner, currentPolicies.heal(), maxBatchSize != null);
+            onTasksClaimed(response.result(), owner, currentPolicies.heal());
           } else {
             onClaimFailed(KintsugiException.from(response.cause()), owner);
           }
@@ -358,8 +350,7 @@ final class HealScheduler {
     }
   }
 
-  private void onTasksClaimed(
-      ClaimedHeals claimed, WriteSession owner, HealPolicy policy, boolean batchRequested) {
+  private void onTasksClaimed(ClaimedHeals claimed, WriteSession owner, HealPolicy policy) {
     var batchable = new ArrayList<SegmentRepair>();
     var singleRepairs = new ArrayList<SegmentRepair>();
     for (var task : claimed.tasks()) {
@@ -374,32 +365,18 @@ final class HealScheduler {
         repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "healing was stopped"));
       }
     }
-    if (batchRequested && !claimed.tasks().isEmpty()) {
-      batchClaimPolicy.recordSearch(batchable.size());
-    }
     if (batchable.size() >= MIN_BATCH_SIZE) {
       singleRepairs.removeAll(Set.copyOf(batchable));
       startBatch(batchable, policy);
     }
     backlog.addAll(singleRepairs);
     startBacklog();
-    if (!backlog.isEmpty()) {
-      env.after(
-          ClaimPrefetchPolicy.TIMEOUT, () -> singleRepairs.forEach(this::releaseIfNotStarted));
-    }
   }
 
   private SegmentRepair newRepair(HealPolicy policy, HealClaim claim) {
     var committer = new ShardLocationCommitter(env, sessions, commitBatcher, claim);
     return new SegmentRepair(
         env, throttle, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
-  }
-
-  private void releaseIfNotStarted(SegmentRepair repair) {
-    if (backlog.remove(repair)) {
-      repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "no worker became available"));
-      repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
-    }
   }
 
   /// A batch occupies one worker slot.
@@ -422,7 +399,6 @@ final class HealScheduler {
     var currentPolicies = policies;
     while (currentPolicies != null && !backlog.isEmpty() && freeWorkerSlots(currentPolicies) > 0) {
       var repair = backlog.remove();
-      prefetchPolicy.recordStart(env.nanos());
       repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
     }
   }

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.LoadReported;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -35,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Tests lease renewal, prefetching and throttling in simulated time.
+/// Tests lease renewal, concurrency limits and throttling in simulated time.
 class HealSchedulerTimingTest {
   private static final int SIZE = 3_000_000;
   private static final int MAX_STEPS = 4_000;
@@ -121,22 +120,6 @@ class HealSchedulerTimingTest {
     }
     assertThat(services.catalog.renewals).isEmpty();
     assertThat(services.catalog.healResults).isEmpty();
-  }
-
-  /// A batch search reads thousands of rows and costs as much as a heal.
-  @Test
-  void skipsBatchSearchWhileOnlyLargeSegmentsAreQueued() throws Exception {
-    services.policy.heal = new HealPolicy(1, 1, 300_000, true, true, Map.of(), 1, 100);
-    for (int i = 1; i <= 6; i++) {
-      storeDamaged(i, HealMode.BACKGROUND);
-    }
-    await(vertx.deployVerticle(verticle));
-    for (int i = 1; i <= 6; i++) {
-      assertThat(advanceUntilResult(Duration.ofMillis(1), MAX_STEPS)).isNotNull();
-    }
-    var batchSizes = services.catalog.claims.stream().map(ClaimHeals::maxPacked).toList();
-    assertThat(batchSizes).hasSizeGreaterThan(3).startsWith(512);
-    assertThat(batchSizes.subList(1, batchSizes.size())).containsOnlyNulls();
   }
 
   @Test
@@ -253,32 +236,6 @@ class HealSchedulerTimingTest {
     services.origins.disk("disk-b").files.remove(stored.name(1));
     wake();
     assertHealedWhileClockIsStopped();
-  }
-
-  @Test
-  void releasesPrefetchedTaskWithoutWorker() throws Exception {
-    services.policy.heal = new HealPolicy(1, 4, 300_000, true, true, Map.of(), 4, 100);
-    for (int i = 1; i <= 30; i++) {
-      var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), 400_000, i));
-      services.origins.disk("disk-a").files.remove(stored.name(0));
-      if (i > 6) {
-        services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
-      }
-      services.catalog.queueHeal(
-          stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    }
-    await(vertx.deployVerticle(verticle));
-    for (int step = 0; step < MAX_STEPS && services.catalog.dueTasks.size() >= 30 - 6 - 4; step++) {
-      services.catalog.healResults.poll(5, MILLISECONDS);
-    }
-
-    var result = advanceUntilResult(Duration.ofMillis(50), 200);
-    while (result != null && result.outcome() == HealOutcome.HEALED) {
-      result = advanceUntilResult(Duration.ofMillis(50), 200);
-    }
-
-    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.INTERRUPTED);
-    assertThat(result.reason()).isEqualTo("no worker became available");
   }
 
   @ParameterizedTest

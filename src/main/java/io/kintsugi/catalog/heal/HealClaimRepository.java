@@ -65,7 +65,7 @@ public final class HealClaimRepository {
                ORDER BY redundancy, priority DESC, created, task_id
                LIMIT $4 FOR UPDATE SKIP LOCKED) due
        WHERE t.task_id = due.task_id
-      RETURNING t.task_id
+      RETURNING t.task_id, (SELECT s.packed FROM segment s WHERE s.write_id = t.write_id)
       """;
 
   /// A separate statement for on-demand mode, so that it does not scan a long queue.
@@ -238,7 +238,7 @@ public final class HealClaimRepository {
           if (ids.isEmpty()) {
             return Future.succeededFuture(new ClaimedHeals(List.of()));
           }
-          return claimPacked(tx, request)
+          return claimPacked(tx, request, rows)
               .compose(packedIds -> {
                 ids.addAll(packedIds);
                 return loadTasks(tx, ids, request.absentAfterMillis());
@@ -246,9 +246,14 @@ public final class HealClaimRepository {
         });
   }
 
-  private static Future<List<Long>> claimPacked(SqlConnection tx, ClaimHeals request) {
+  /// The search reads thousands of rows, so it runs only when a packed segment has reached the head
+  /// of the queue.
+  private static Future<List<Long>> claimPacked(
+      SqlConnection tx, ClaimHeals request, RowSet<Row> claimed) {
     var max = request.maxPacked();
-    if (max == null || max < 1) {
+    if (max == null
+        || max < 1
+        || claimed.stream().noneMatch(row -> Boolean.TRUE.equals(row.getBoolean("packed")))) {
       return Future.succeededFuture(List.of());
     }
     return Database.run(

@@ -168,7 +168,7 @@ public final class CatalogHealContract {
   /// @param heldTaskIds the tasks the owner is working on. Its other claims stem from lost
   ///   responses and can be claimed again. Null disables this.
   /// @param maxPacked the number of additional tasks for small packed segments, which are healed as
-  ///   a batch; null for none
+  ///   a batch; null for none. Applies only if one of the first `max` tasks is packed.
   /// @param absentAfterMillis a shard that has been unreachable this long on a reachable origin is
   ///   returned as ABSENT; null disables this
   public record ClaimHeals(

@@ -13,7 +13,6 @@ import io.kintsugi.contract.origin.OriginGcContract.SealPack;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.LingerTimer;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -32,8 +31,8 @@ import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the small shards of one origin in packs. Validates records, bounds pending data,
-/// schedules group commits and lists the packs.
+/// Stores the small shards of one origin in packs. Validates records, bounds pending data and lists
+/// the packs.
 public final class PackStore {
   private static final long MAX_REQUEST_BYTES = 4L << 20;
 
@@ -48,8 +47,6 @@ public final class PackStore {
   private final PackWriter writer;
   private final PackHandleCache handles;
   private final StandaloneRecordWriter standaloneWriter;
-  private final LingerTimer linger;
-  private GroupCommitPolicy groupCommit = GroupCommitPolicy.INITIAL;
   private long pendingBytes;
 
   public PackStore(ShardOrigin origin) {
@@ -58,7 +55,6 @@ public final class PackStore {
     writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
     handles = new PackHandleCache(origin::closeAsync);
     standaloneWriter = new StandaloneRecordWriter(origin);
-    linger = new LingerTimer(origin.env(), this::flush);
     origin.setBackendChangeListener(() -> {
       writer.onBackendChanged();
       handles.invalidateAll();
@@ -103,24 +99,10 @@ public final class PackStore {
       outcomes.add(write(request.incarnation(), record));
     }
     // Flush only after all records are queued, so that they share the fsync.
-    groupCommit = groupCommit.onRequest();
-    var delay = groupCommit.flushDelay(outcomes.size(), bytes);
-    if (delay.isZero()) {
-      linger.flushNow();
-    } else {
-      linger.flushWithin(delay);
-    }
+    writer.flush();
     return Future.all(outcomes)
         .map(_ -> new RecordsWritten(outcomes.stream().map(Future::result).toList()))
-        .onComplete(_ -> {
-          pendingBytes -= bytes;
-          groupCommit = groupCommit.onResponse();
-        });
-  }
-
-  private void flush() {
-    groupCommit = groupCommit.onFlush();
-    writer.flush();
+        .onComplete(_ -> pendingBytes -= bytes);
   }
 
   private Future<RecordWritten> write(String incarnation, ShardRecord record) {

@@ -141,6 +141,15 @@ class HealBatchTransactionIT {
   }
 
   @Test
+  void packedSegmentsAreNotClaimedUntilOneIsFirstInQueue() {
+    putDamaged("file", false);
+    putDamaged("a", true);
+    putDamaged("b", true);
+    assertThat(claim(1, 10)).extracting(HealTask::key).containsExactly("file");
+    assertThat(claim(1, 10)).extracting(HealTask::key).containsExactly("a", "b");
+  }
+
+  @Test
   void fileDoesNotReplacePackedShard() {
     putDamaged("file", false);
     putDamaged("record", true);

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal.queue;
-
-import org.jspecify.annotations.NullMarked;
