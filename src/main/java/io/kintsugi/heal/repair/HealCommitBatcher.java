@@ -57,9 +57,10 @@ public final class HealCommitBatcher {
     return pendingCount;
   }
 
+  /// A repair always joins an open batch, so that the last one to finish ends the batch's wait.
   public boolean shouldBatch() {
-    return pendingCount + activeRepairs.getAsInt() >= MIN_CONCURRENT_REPAIRS
-        && pendingCount < MAX_PENDING;
+    boolean busy = pendingCount + activeRepairs.getAsInt() >= MIN_CONCURRENT_REPAIRS;
+    return (busy || !waiting.isEmpty()) && pendingCount < MAX_PENDING;
   }
 
   /// Returns true once the locations are updated and the task is complete. On false the result may

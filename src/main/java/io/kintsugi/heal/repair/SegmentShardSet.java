@@ -314,28 +314,26 @@ final class SegmentShardSet {
   /// @param failedOrigins origins that failed a write in this attempt
   Future<Map<Integer, OriginState>> chooseDestinations(
       List<Integer> targets, Set<String> failedOrigins, PlacementConstraints constraints) {
+    var destinations = new LinkedHashMap<Integer, OriginState>();
+    var unplaced = new ArrayList<Integer>();
+    for (int index : targets) {
+      var currentOrigin = origins.get(get(index).location().originId());
+      boolean canStay =
+          currentOrigin != null
+              && OriginRank.acceptsShards(currentOrigin)
+              && !failedOrigins.contains(currentOrigin.id())
+              && !rebalancer.isDraining(currentOrigin.id());
+      if (currentOrigin != null && canStay && !get(index).isAbsent()) {
+        destinations.put(index, currentOrigin);
+      } else {
+        unplaced.add(index);
+      }
+    }
+    if (unplaced.isEmpty()) {
+      return Future.succeededFuture(destinations);
+    }
     return refreshOrigins()
-        .compose(_ -> {
-          var destinations = new LinkedHashMap<Integer, OriginState>();
-          var unplaced = new ArrayList<Integer>();
-          for (int index : targets) {
-            var currentOrigin = origins.get(get(index).location().originId());
-            boolean canStay =
-                currentOrigin != null
-                    && OriginRank.acceptsShards(currentOrigin)
-                    && !failedOrigins.contains(currentOrigin.id())
-                    && !rebalancer.isDraining(currentOrigin.id());
-            if (currentOrigin != null && canStay && !get(index).isAbsent()) {
-              destinations.put(index, currentOrigin);
-            } else {
-              unplaced.add(index);
-            }
-          }
-          if (unplaced.isEmpty()) {
-            return Future.succeededFuture(destinations);
-          }
-          return placeElsewhere(unplaced, failedOrigins, constraints, destinations);
-        });
+        .compose(_ -> placeElsewhere(unplaced, failedOrigins, constraints, destinations));
   }
 
   /// ABSENT copies do not occupy a failure domain.

@@ -76,15 +76,23 @@ public record ShardHandle(
 
   /// Opens a standalone file, bypassing the page cache. Prefetches only if the backend favors large
   /// reads.
-  static Future<ShardHandle> openUncached(ShardOrigin origin, String name, Prefetch prefetch) {
-    return origin
-        .runChecked(
-            () -> {
-              var file = origin.driver().openUncached(name);
-              return prepareFile(file, file.prefersLargeReads() ? prefetch : Prefetch.NONE);
-            },
-            lateResult -> origin.closeAsync(lateResult.file()))
-        .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
+  ///
+  /// @param onlyRead whether nothing but `prefetch` will be read, so that the task which reads it
+  ///   can also close the file
+  static Future<ShardHandle> openUncached(
+      ShardOrigin origin, String name, Prefetch prefetch, boolean onlyRead) {
+    return origin.runChecked(
+        () -> {
+          var file = origin.driver().openUncached(name);
+          if (onlyRead && file.prefersLargeReads()) {
+            try (file) {
+              return read(file, file, prefetch).toHandle(() -> {});
+            }
+          }
+          return prepareFile(file, file.prefersLargeReads() ? prefetch : Prefetch.NONE)
+              .toHandle(() -> origin.closeAsync(file));
+        },
+        lateHandle -> lateHandle.release().run());
   }
 
   /// Opens a shard, bypassing the page cache and the handle cache.

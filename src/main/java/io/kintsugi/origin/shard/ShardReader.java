@@ -101,7 +101,10 @@ public final class ShardReader extends RangeStreamer {
     }
     long length = Math.min(request.lengthBytes(), request.ticket().windowBytes());
     return ShardHandle.openUncached(
-        origin, request.name(), new Prefetch(request.offset(), (int) length));
+        origin,
+        request.name(),
+        new Prefetch(request.offset(), (int) length),
+        length == request.lengthBytes());
   }
 
   private static Future<ShardOpened> onOpenFailed(
