@@ -25,12 +25,14 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Lists the partitions and packs of each origin with their history, and samples them.
 ///
-/// The sample is not stored. A resumed scan draws the remainder from the units that have not been
-/// scanned since it started.
+/// The checkpoint stores only the next units of the sample. A resumed scan begins with those,
+/// because some may have been verified without being counted. It draws the remainder from the units
+/// that have not been scanned since it started.
 public final class SmartScanPlanner {
   private static final int PACKS_PER_PAGE = 1000;
 
@@ -95,18 +97,24 @@ public final class SmartScanPlanner {
     int finished = checkpoint.lastUnit() == null ? 0 : ScanUnit.rankOf(checkpoint.lastUnit()) + 1;
     int size =
         (int) Math.ceil(Objects.requireNonNull(parameters.sampleRate()) * inventory.units().size());
-    var remaining =
-        inventory.units().stream()
-            .filter(unit -> !checkpoint.started() || unit.verified().isBefore(started))
-            .toList();
-    return new SmartSampler(
+    var nextIds = Set.copyOf(Objects.requireNonNullElse(checkpoint.nextUnits(), List.<String>of()));
+    var selected = new ArrayList<ScanUnit>();
+    var remaining = new ArrayList<Candidate>();
+    for (var unit : inventory.units()) {
+      if (nextIds.contains(toUnit(unit).id())) {
+        selected.add(toUnit(unit));
+      } else if (!checkpoint.started() || unit.verified().isBefore(started)) {
+        remaining.add(unit);
+      }
+    }
+    new SmartSampler(
             remaining,
             inventory.faulty(),
             !Boolean.FALSE.equals(parameters.favorUnscanned()),
             env.clock().instant())
-        .select(Math.max(0, size - finished), env.random()).stream()
-            .map(SmartScanPlanner::toUnit)
-            .toList();
+        .select(Math.max(0, size - finished - selected.size()), env.random())
+        .forEach(unit -> selected.add(toUnit(unit)));
+    return selected;
   }
 
   /// Includes origins that are down, so that the scan reports their shards as unreachable.

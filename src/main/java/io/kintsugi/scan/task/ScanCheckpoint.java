@@ -1,5 +1,6 @@
 package io.kintsugi.scan.task;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
@@ -19,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// @param incarnations the origin incarnations when the scan started
 /// @param reason why the scan ended early, or null
 /// @param watermark the commit watermark when a smart scan started, otherwise null
+/// @param nextUnits the ids of the units that follow `lastUnit` in a smart scan; null in other
+///   scans and in older checkpoints
 @Pure
 public record ScanCheckpoint(
     @JsonProperty("begun") boolean started,
@@ -32,7 +35,8 @@ public record ScanCheckpoint(
     long activeMillis,
     Map<String, String> incarnations,
     @Nullable String reason,
-    @Nullable Instant watermark) {
+    @Nullable Instant watermark,
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<String> nextUnits) {
   public static final ScanCheckpoint INITIAL = initial(0, 0);
 
   public ScanCheckpoint {
@@ -57,7 +61,8 @@ public record ScanCheckpoint(
         activeMillis,
         incarnations,
         endReason,
-        watermark);
+        watermark,
+        nextUnits);
   }
 
   /// Returns a checkpoint for a scan that has not finished any unit yet.
@@ -75,6 +80,7 @@ public record ScanCheckpoint(
         0,
         Map.of(),
         null,
-        watermark);
+        watermark,
+        null);
   }
 }

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 /// when all earlier units have finished too.
 @Pure
 public sealed interface ScanStateMachine {
+  /// The number of upcoming units in the checkpoint of a smart scan.
+  int MAX_NEXT_UNITS = 256;
 
   /// The scan was created or restored, and its units have not been listed yet.
   record Waiting(ScanCheckpoint checkpoint) implements ScanStateMachine {}
@@ -112,7 +114,8 @@ public sealed interface ScanStateMachine {
             checkpoint.activeMillis(),
             origins,
             null,
-            checkpoint.watermark()),
+            checkpoint.watermark(),
+            null),
         List.copyOf(all),
         priorityUnits.size(),
         position,
@@ -300,7 +303,16 @@ public sealed interface ScanStateMachine {
         activeMillis,
         checkpoint.incarnations(),
         null,
-        checkpoint.watermark());
+        checkpoint.watermark(),
+        checkpoint.watermark() == null ? null : nextUnits(scanning));
+  }
+
+  private static List<String> nextUnits(Scanning scanning) {
+    return scanning.units().stream()
+        .skip(scanning.completedPrefix())
+        .limit(MAX_NEXT_UNITS)
+        .map(id -> ScanUnit.parse(id).id())
+        .toList();
   }
 
   private static SortedSet<Integer> with(SortedSet<Integer> set, int position) {

@@ -47,6 +47,17 @@ class ScanStateMachineTest {
   }
 
   @Test
+  void checkpointOfSmartScanListsUnitsThatAreNotCountedYet() {
+    var units = UNITS.stream().map(name -> ScanUnit.onOrigin("disk-a", name)).toList();
+    var scanning = ScanStateMachine.startRanked(ScanCheckpoint.planned(0, 0, Instant.EPOCH), units);
+    scanning = startNextUnit(startNextUnit(startNextUnit(scanning)));
+    scanning = ScanStateMachine.onUnitCompleted(scanning, 0, ONE);
+    scanning = ScanStateMachine.onUnitCompleted(scanning, 2, ONE);
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).nextUnits())
+        .containsExactly("001@disk-a", "00a@disk-a", "010@disk-a", "fff@disk-a");
+  }
+
+  @Test
   void runsPriorityUnitsFirst() {
     var scanning = startScan(ScanCheckpoint.INITIAL, List.of("00a", "fff"));
     assertThat(scanning.units()).containsExactly("00a", "fff", "000", "001", "010");
