@@ -75,6 +75,10 @@ public final class PgPoolFactory {
   private static SqlConnectOptions connectOptions(
       PgConnectionConfig server, Map<String, String> settings) {
     var options = server.connectOptions();
+    // A disabled scan method inflates cost estimates, so PostgreSQL would JIT-compile statements
+    // that
+    // run in a millisecond. The embedded server turns JIT off; other servers have it on by default.
+    options.addProperty("jit", "off");
     settings.forEach(options::addProperty);
     return options;
   }

@@ -33,6 +33,17 @@ class PgPoolFactoryIT {
   }
 
   @Test
+  void connectionsDisableJitCompilationRegardlessOfTheServerSetting(Vertx vertx) throws Exception {
+    var pool = PgPoolFactory.open(vertx, TestPostgres.freshDatabase(), 1);
+    var rows =
+        pool.query("SELECT setting || ' ' || source FROM pg_settings WHERE name = 'jit'")
+            .execute()
+            .await(20, TimeUnit.SECONDS);
+    assertThat(rows.iterator().next().getString(0)).isEqualTo("off client");
+    pool.close().await(20, TimeUnit.SECONDS);
+  }
+
+  @Test
   void freshDatabasesAreIsolated() throws Exception {
     var first = TestPostgres.freshDatabase();
     var second = TestPostgres.freshDatabase();
