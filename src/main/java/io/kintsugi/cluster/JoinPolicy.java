@@ -19,7 +19,11 @@ final class JoinPolicy {
   }
 
   /// Returns why `node` cannot start while `other` is running, or null.
-  static @Nullable String findConflict(NodeIdentity node, NodeIdentity other) {
+  ///
+  /// @param migrationPending whether `node` would migrate the schema. Builds with the same version
+  ///   can differ in this, and the older one would ignore the new data, such as an object's lock
+  static @Nullable String findConflict(
+      NodeIdentity node, NodeIdentity other, boolean migrationPending) {
     // The starting node holds the lock on that data directory, so the other process has ended.
     if (node.hasSameDataDirectory(other)) {
       return null;
@@ -36,6 +40,10 @@ final class JoinPolicy {
     if (!releaseSeries(node.version()).equals(releaseSeries(other.version()))) {
       return "version %s is incompatible with version %s of node %s. Stop all nodes to upgrade."
           .formatted(node.version(), other.version(), other.name());
+    }
+    if (migrationPending) {
+      return "node %s runs a build with an older database schema. Stop all nodes to upgrade."
+          .formatted(other.name());
     }
     return Objects.equals(node.authorityFingerprint(), other.authorityFingerprint())
         ? null

@@ -142,11 +142,20 @@ public final class NodeMembership {
       var node = identity();
       var firstSeen = new HashMap<String, OffsetDateTime>();
       withRegister(register -> {
-        while (!isAdmissible(node, register.list(), firstSeen)) {
+        var entries = register.list();
+        while (!isAdmissible(node, entries, firstSeen, wouldMigrateSchemaInUse(entries))) {
           pause();
+          entries = register.list();
         }
       });
     }
+  }
+
+  /// A node registers after it has migrated the schema, so a live node and a pending migration mean
+  /// that the node runs an older build.
+  private boolean wouldMigrateSchemaInUse(List<NodeRegister.Entry> entries) {
+    return entries.stream().anyMatch(NodeRegister.Entry::live)
+        && SchemaMigrator.hasPendingMigrations(database);
   }
 
   /// Returns false while a conflicting node may have just been killed: it either renews its
@@ -154,14 +163,18 @@ public final class NodeMembership {
   ///
   /// @param firstSeen the last renewal of each conflicting node when it was first noticed
   private boolean isAdmissible(
-      NodeIdentity node, List<NodeRegister.Entry> entries, Map<String, OffsetDateTime> firstSeen) {
+      NodeIdentity node,
+      List<NodeRegister.Entry> entries,
+      Map<String, OffsetDateTime> firstSeen,
+      boolean migrationPending) {
     boolean admissible = true;
     for (var entry : entries) {
       var permanent = JoinPolicy.findPermanentConflict(node, entry.node());
       if (permanent != null) {
         throw refusal(permanent);
       }
-      var conflict = entry.live() ? JoinPolicy.findConflict(node, entry.node()) : null;
+      var conflict =
+          entry.live() ? JoinPolicy.findConflict(node, entry.node(), migrationPending) : null;
       if (conflict != null) {
         var before = firstSeen.putIfAbsent(entry.node().name(), entry.lastSeen());
         if (before != null && !before.equals(entry.lastSeen())) {
@@ -312,7 +325,8 @@ public final class NodeMembership {
     var firstSeen = new HashMap<String, OffsetDateTime>();
     withRegister(register -> {
       var entries = register.lockAndList();
-      while (!ownsDatabase() && !isAdmissible(node, entries, firstSeen)) {
+      while (!ownsDatabase()
+          && !isAdmissible(node, entries, firstSeen, /* migrationPending= */ false)) {
         register.unlock();
         pause();
         entries = register.lockAndList();

@@ -27,6 +27,15 @@ public final class SchemaMigrator {
     return migrate(address, flyway(address, location));
   }
 
+  /// Returns whether [#migrate] would change the schema. Does not write to the database.
+  public static boolean hasPendingMigrations(PgConnectionConfig address) {
+    try {
+      return flyway(address, LOCATION).load().info().pending().length > 0;
+    } catch (FlywayException failure) {
+      throw describe(address, failure);
+    }
+  }
+
   /// Creates a feature's own schema if necessary and applies the migrations in `db/<schema>`.
   public static int migrateSchema(PgConnectionConfig address, String schema) {
     return migrate(address, flyway(address, "classpath:db/" + schema).schemas(schema));
@@ -45,18 +54,23 @@ public final class SchemaMigrator {
               : result.targetSchemaVersion);
       return result.migrationsExecuted;
     } catch (FlywayException failure) {
-      for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-        if (cause instanceof SQLException sqlException && isConnectionFailure(sqlException)) {
-          throw unreachable(address, sqlException, failure);
-        }
-      }
-      throw new DatabaseSetupException(
-          Code.MIGRATION_FAILED,
-          "Cannot migrate the schema of " + address + ": " + failure.getMessage(),
-          "A failed migration is rolled back. If the schema is newer than this version, upgrade"
-              + " Kintsugi.",
-          failure);
+      throw describe(address, failure);
     }
+  }
+
+  private static DatabaseSetupException describe(
+      PgConnectionConfig address, FlywayException failure) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof SQLException sqlException && isConnectionFailure(sqlException)) {
+        return unreachable(address, sqlException, failure);
+      }
+    }
+    return new DatabaseSetupException(
+        Code.MIGRATION_FAILED,
+        "Cannot migrate the schema of " + address + ": " + failure.getMessage(),
+        "A failed migration is rolled back. If the schema is newer than this version, upgrade"
+            + " Kintsugi.",
+        failure);
   }
 
   /// Describes a failure to connect.

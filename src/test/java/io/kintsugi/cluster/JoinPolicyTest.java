@@ -32,7 +32,9 @@ class JoinPolicyTest {
       @Nullable String expected) {
     var conflict =
         JoinPolicy.findConflict(
-            new NodeIdentity(name, location, address, version, 7, authority), RUNNING);
+            new NodeIdentity(name, location, address, version, 7, authority),
+            RUNNING,
+            /* migrationPending= */ false);
     if (expected == null) {
       assertThat(conflict).isNull();
     } else {

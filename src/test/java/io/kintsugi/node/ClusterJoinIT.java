@@ -107,6 +107,29 @@ class ClusterJoinIT {
   }
 
   @Test
+  void refusesToMigrateTheSchemaWhileAnotherNodeRuns() throws Exception {
+    var lastMigration =
+        cluster
+            .query(
+                """
+                DELETE FROM flyway_schema_history h
+                 WHERE installed_rank = (SELECT max(installed_rank) FROM flyway_schema_history)
+                RETURNING row_to_json(h)::text
+                """)
+            .getFirst();
+    try {
+      assertRefused("newer", "node n1 runs a build with an older", cluster.flags("newer"));
+    } finally {
+      cluster.query(
+          """
+          INSERT INTO flyway_schema_history
+          SELECT * FROM json_populate_record(NULL::flyway_schema_history, '%s') RETURNING version
+          """
+              .formatted(lastMigration));
+    }
+  }
+
+  @Test
   void refusesSingleNodeOnTheClustersDatabase() throws Exception {
     var uri = Files.readString(cluster.data("n1").resolve("postgres.uri")).strip();
     assertRefused("single", "must all be started with", "--node", "single", "--postgres", uri);
