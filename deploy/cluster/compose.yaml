@@ -33,6 +33,7 @@ x-environment: &environment
   # HAProxy terminates TLS, and only HAProxy can reach the private network from outside.
   KINTSUGI_TLS: "off"
   KINTSUGI_ALLOW_PLAIN_HTTP: "true"
+  KINTSUGI_S3_BEHIND_TLS_PROXY: "on"
 
 services:
   n1:
