@@ -110,6 +110,22 @@ class OriginStreamsTest {
     assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
   }
 
+  @Test
+  void largeLocalShardIsReadableInRangesOfSeveralBlocks() throws Exception {
+    fixture.origin("disk-1").start();
+    var bytes = new byte[(2 << 20) + 4097];
+    new Random(6).nextBytes(bytes);
+    var incarnation = fixture.incarnation("disk-1");
+    var name = SHARDS.name(0);
+    fixture.onContext(
+        () -> fixture.startWrite("disk-1", incarnation, name.path(), bytes, bytes.length, true));
+    assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
+    for (int length : new int[] {512 << 10, (512 << 10) + 1, 768 << 10, 1 << 20, bytes.length}) {
+      assertThat(fixture.read("disk-1", SHARDS, 0, 4096, length))
+          .isEqualTo(Arrays.copyOfRange(bytes, 4096, Math.min(bytes.length, 4096 + length)));
+    }
+  }
+
   /// A later successful flush does not recover the data of a failed one.
   @Test
   void failedWritebackFailsWrite() throws Exception {

@@ -24,7 +24,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
   static final int ALIGNMENT = 1 << 12;
 
   /// Null if this JDK lacks the optional module that defines the option.
-  private static final @Nullable OpenOption DIRECT = findDirectOption();
+  static final @Nullable OpenOption DIRECT = findDirectOption();
 
   /// Returns null if direct I/O is not supported.
   static @Nullable DirectIoReader open(String name, Path path, OpenFileRegistry files)

@@ -8,11 +8,16 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /// Computes a stable identity for a local directory from its file system id and inode. The device
 /// number is only a fallback, because it can change on reboot or be reused by another disk.
 final class FileSystemIdentity {
   private static final Path BY_UUID = Path.of("/dev/disk/by-uuid");
+
+  /// The symlink last found for each device. The identity is checked before most I/O, so it should
+  /// cost one `stat` and not one per disk of the machine.
+  private static final Map<Long, Path> LAST_SYMLINKS = new ConcurrentHashMap<>();
 
   private final Map<String, Object> attributes;
   private final long fileSystemId;
@@ -68,9 +73,14 @@ final class FileSystemIdentity {
   }
 
   private static Optional<String> findUuid(long device, Path byUuid) throws IOException {
+    var last = LAST_SYMLINKS.get(device);
+    if (last != null && last.startsWith(byUuid) && pointsTo(last, device)) {
+      return Optional.of(String.valueOf(last.getFileName()));
+    }
     try (var symlinks = Files.newDirectoryStream(byUuid)) {
       for (var symlink : symlinks) {
         if (pointsTo(symlink, device)) {
+          LAST_SYMLINKS.put(device, symlink);
           return Optional.of(String.valueOf(symlink.getFileName()));
         }
       }

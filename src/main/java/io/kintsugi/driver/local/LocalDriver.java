@@ -182,7 +182,11 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
-    return new LocalFile.SequentialWriter(name, createFile(name), files);
+    var path = resolve(name);
+    var buffered = new LocalFile.SequentialWriter(name, createFile(name), files);
+    return sizeBytes >= DirectIoWriter.CHUNK_BYTES && supportsDirectIo()
+        ? DirectIoWriter.open(buffered, path)
+        : buffered;
   }
 
   @Override
@@ -299,7 +303,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return direct != null ? direct : openRead(name);
   }
 
-  private boolean supportsDirectIo() {
+  boolean supportsDirectIo() {
     long blockBytes = statVfs.blockBytes(root);
     return blockBytes > 0 && DirectIoReader.ALIGNMENT % blockBytes == 0;
   }

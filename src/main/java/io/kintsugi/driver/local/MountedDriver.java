@@ -51,8 +51,8 @@ public final class MountedDriver extends LocalDriver {
 
   /// Does not use direct I/O, whose support and semantics depend on the server.
   @Override
-  public ReadHandle openUncached(String name) throws DriverException {
-    return openRead(name);
+  boolean supportsDirectIo() {
+    return false;
   }
 
   /// Requires NFS 4.2. On other mounts the kernel would read the data and write it back.

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// the JVM copies an array for every system call. The leased buffers of a pool total at most an
 /// eighth of the maximum heap size.
 final class OffHeapPool {
-  /// For direct I/O. Besides the leases, it holds one buffer per reading thread.
+  /// For direct reads and writes. Besides the leases, it holds one buffer per reading thread.
   static final OffHeapPool HUGE_PAGES = new OffHeapPool(HugePages.BYTES, HugePages::allocate);
 
   /// For reads of one block through the page cache.

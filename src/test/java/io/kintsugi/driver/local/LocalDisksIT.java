@@ -52,6 +52,8 @@ class LocalDisksIT {
     assertThat(FileSystemIdentity.stableId(0, device, directory)).isEmpty();
     assertThat(FileSystemIdentity.stableId(StatVfs.UNKNOWN, device, directory)).isEmpty();
     Files.delete(dangling);
-    Files.delete(present);
+    var replacement = Files.move(present, directory.resolve("5678-EF01"));
+    assertThat(FileSystemIdentity.stableId(device, device, directory)).contains("5678-EF01");
+    Files.delete(replacement);
   }
 }
