@@ -1,6 +1,5 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
 import java.time.InstantSource;
