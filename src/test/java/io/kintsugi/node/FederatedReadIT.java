@@ -237,7 +237,9 @@ class FederatedReadIT {
             e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo("AccessDenied"));
     assertThatThrownBy(() -> store.client().deleteObject(d -> d.bucket(BUCKET).key("film.mkv")))
         .isInstanceOf(S3Exception.class);
-    assertThatThrownBy(() -> store.createBucket(BUCKET)).isInstanceOf(S3Exception.class);
+    // A repeated CreateBucket succeeds, but the tree must not turn into an empty bucket.
+    store.createBucket(BUCKET);
+    assertThat(store.get(BUCKET, "photos/b.jpg")).asString().isEqualTo("only here");
   }
 
   private static void assertFailsOverBetweenReplicas(
