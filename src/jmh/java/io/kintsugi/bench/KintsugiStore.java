@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// Kintsugi with its default settings, as a side of the comparison.
 final class KintsugiStore implements ComparedStore {
   /// The JIT compiler competes with the load for the CPUs.
-  private static final int WARM_UP_TURNS = 4;
+  private static final int WARM_UP_TURNS = 8;
 
   private final String name;
   private final Path root;

@@ -54,7 +54,7 @@ public final class MinioBenchmark implements Callable<Integer> {
   @Option(names = "--rounds", description = "Measured turns per side, default 3.")
   private int rounds = 3;
 
-  @Option(names = "--warm-up", description = "Unmeasured turns, default 4 (MinIO: 1).")
+  @Option(names = "--warm-up", description = "Unmeasured turns, default 8 (MinIO: 1).")
   private @Nullable Integer warmUpTurns;
 
   @Option(names = "--only", description = "Run one side: kintsugi or peer.")

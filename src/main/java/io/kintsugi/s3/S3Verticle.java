@@ -113,6 +113,8 @@ public final class S3Verticle extends VerticleBase {
         .setMaxHeaderSize(MAX_HEADER_BYTES)
         .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
         .setCompressionSupported(false)
+        .setPerFrameWebSocketCompressionSupported(false)
+        .setPerMessageWebSocketCompressionSupported(false)
         .setHttp2ClearTextEnabled(false)
         // HTTP/1.1 only, like Amazon S3: timeouts and aborts act on the whole connection.
         .setAlpnVersions(List.of(HttpVersion.HTTP_1_1))

@@ -114,8 +114,8 @@ class HttpListenersTest {
       names.add(
           client
               .request(HttpMethod.GET, port, host.contains(":") ? "[" + host + "]" : host, "/")
-              .compose(request -> request.send())
-              .compose(response -> response.body())
+              // Nested, because this thread could attach a second step after the body has arrived.
+              .compose(request -> request.send().compose(response -> response.body()))
               .await()
               .toString());
       client.close().await();

@@ -1,21 +1,28 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Looks up the current versions of several keys and their shard locations in one statement.
 final class CurrentVersionQuery {
   /// `OFFSET 0` forces one index lookup per row, whatever the statistics were when the plan was
-  /// cached.
+  /// cached. Locations are aggregated, so that the version's columns are sent only once.
   private static final String SQL =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + ", "
-          + SegmentRowMapper.COLUMNS
+          + SegmentRowMapper.SEGMENT_COLUMNS
+          + ", l.*"
           + """
            FROM (SELECT * FROM bucket WHERE name = $1 OFFSET 0) b
           CROSS JOIN unnest($2::text[]) WITH ORDINALITY AS u(key, n)
@@ -26,26 +33,54 @@ final class CurrentVersionQuery {
            LEFT JOIN LATERAL (
              SELECT * FROM segment WHERE write_id = v.version_id AND owner_id = write_id
                 AND size_bytes = v.size_bytes AND NOT restriped OFFSET 0) s ON true
-           LEFT JOIN LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l ON true
+          CROSS JOIN LATERAL (
+             SELECT array_agg(shard_index) AS shard_indexes, array_agg(attempt_id) AS attempt_ids,
+                    array_agg(origin_id) AS origin_ids,
+                    array_agg(origin_incarnation) AS incarnations,
+                    array_agg(state = 'landed') AS landed, array_agg(container) AS packs,
+                    array_agg(at_offset) AS offsets, array_agg(length) AS lengths
+               FROM location WHERE write_id = s.write_id) l
           """;
-
-  private static final Comparator<Row> BY_SHARD_INDEX =
-      Comparator.comparing(row -> row.getInteger("shard_index"));
 
   private CurrentVersionQuery() {}
 
-  /// Returns the rows for each key: none if the bucket does not exist, and otherwise rows with the
-  /// version's columns, which are null if the key does not exist. If the version's first segment is
-  /// as large as the version and was not restriped, there is one row per shard location. If not,
-  /// the segment's columns are null.
+  /// Returns the rows for each key: none if the bucket does not exist, and otherwise one with the
+  /// version's columns, which are null if the key does not exist.
   static Future<List<List<Row>>> find(Database db, String bucket, List<String> keys) {
     return db.query(SQL, bucket, keys.toArray(String[]::new))
         .map(rows -> {
-          var byKey = new ArrayList<List<Row>>();
-          keys.forEach(_ -> byKey.add(new ArrayList<>()));
-          rows.forEach(row -> byKey.get(row.getLong(0).intValue() - 1).add(row));
-          byKey.forEach(keyRows -> keyRows.sort(BY_SHARD_INDEX));
+          var byKey = new ArrayList<List<Row>>(Collections.nCopies(keys.size(), List.of()));
+          rows.forEach(row -> byKey.set(row.getLong(0).intValue() - 1, List.of(row)));
           return byKey;
         });
+  }
+
+  /// Returns the version's first segment if it is as large as the version and was not restriped,
+  /// and otherwise null.
+  static @Nullable Segment toSegment(Row row) {
+    var indexes = row.getArrayOfShorts("shard_indexes");
+    if (indexes == null) {
+      return null;
+    }
+    var attemptIds = row.getArrayOfUUIDs("attempt_ids");
+    var originIds = row.getArrayOfStrings("origin_ids");
+    var incarnations = row.getArrayOfStrings("incarnations");
+    var landed = row.getArrayOfBooleans("landed");
+    var packs = row.getArrayOfStrings("packs");
+    var offsets = row.getArrayOfLongs("offsets");
+    var lengths = row.getArrayOfLongs("lengths");
+    var locations = new ArrayList<ShardLocation>();
+    for (int i = 0; i < indexes.length; i++) {
+      locations.add(
+          new ShardLocation(
+              indexes[i],
+              SqlIds.hex(attemptIds[i]),
+              originIds[i],
+              incarnations[i],
+              landed[i],
+              packs[i] == null ? null : new PackLocation(packs[i], offsets[i], lengths[i])));
+    }
+    locations.sort(Comparator.comparingInt(ShardLocation::index));
+    return SegmentRowMapper.toSegment(row, locations);
   }
 }

@@ -67,22 +67,21 @@ public final class ObjectRepository {
           .submit(bucket, key)
           .compose(rows -> {
             var row = requireVersion(rows, bucket, key, null);
-            return toEntry(request, row, row.getUUID("attempt_id") == null ? List.of() : rows);
+            return toEntry(request, row, CurrentVersionQuery.toSegment(row));
           });
     }
     return findVersion(bucket, key, request.versionId())
-        .compose(row -> toEntry(request, row, List.of()));
+        .compose(row -> toEntry(request, row, null));
   }
 
-  /// @param locationRows the locations of a segment as large as the version, or empty
-  private Future<ObjectEntry> toEntry(FindObject request, Row row, List<Row> locationRows) {
+  /// @param segment a segment as large as the version, or null
+  private Future<ObjectEntry> toEntry(FindObject request, Row row, @Nullable Segment segment) {
     var info = ObjectRowMapper.toObjectInfo(row);
     // Ciphertext is longer than the version, so it may continue in another segment.
     var segments =
-        locationRows.isEmpty() || EncryptionMetadata.isEncrypted(info.headers())
+        segment == null || EncryptionMetadata.isEncrypted(info.headers())
             ? findSegments(row, info, request.range())
-            : Future.succeededFuture(
-                List.copyOf(SegmentRowMapper.toSegments(locationRows).values()));
+            : Future.succeededFuture(List.of(segment));
     return segments.map(found ->
         new ObjectEntry(
             request.bucket(),

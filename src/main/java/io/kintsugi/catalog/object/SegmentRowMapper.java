@@ -30,10 +30,15 @@ import org.jspecify.annotations.Nullable;
 
 /// Inserts segments with their shard locations in batches, and maps result rows back to segments.
 public final class SegmentRowMapper {
+  /// Columns of a segment `s`.
+  static final String SEGMENT_COLUMNS =
+      "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
+          + " s.footer_sha256, s.shard_sha256, s.shard_bytes";
+
   /// Columns of a segment `s` and one of its locations `l`.
   public static final String COLUMNS =
-      "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
-          + " s.footer_sha256, s.shard_sha256, s.shard_bytes, l.shard_index, l.attempt_id,"
+      SEGMENT_COLUMNS
+          + ", l.shard_index, l.attempt_id,"
           + " l.origin_id, l.origin_incarnation, l.state = 'landed' AS landed, l.container,"
           + " l.at_offset AS pack_offset, l.length AS pack_bytes";
 
@@ -147,7 +152,7 @@ public final class SegmentRowMapper {
     return Integer.parseInt(StoragePaths.partition(WriteId.parse(writeId)), 16);
   }
 
-  private static Segment toSegment(Row row, List<ShardLocation> locations) {
+  static Segment toSegment(Row row, List<ShardLocation> locations) {
     var digests = row.getBuffer("shard_sha256").getBytes();
     var shardSha256 = new ArrayList<String>();
     for (int offset = 0; offset < digests.length; offset += SHA256_BYTES) {

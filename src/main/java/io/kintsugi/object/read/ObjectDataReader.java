@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
 /// A long read can outlive the shards that it looked up, because a restripe or a drain replaces
 /// them. After a failure it therefore resumes with the version's current segments, if they differ.
 public final class ObjectDataReader {
-  private static final int PREFETCH_STRIPES = 2;
+  private static final int PREFETCH_STRIPES = 1;
 
   /// The blocks in memory per shard: the current and prefetched stripes, plus one stream window.
-  private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 3;
+  private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 1 + ShardBlockStream.WINDOW_BLOCKS;
 
   private final ObjectReaderFactory factory;
   private final long endOffset;

@@ -21,12 +21,24 @@ final class ReadLatencyTracker {
   private final long[] samplesNanos = new long[MAX_SAMPLES];
   private long count;
   private int lateHistoryBits;
+  private long firstLateNanos;
   private long lastLateNanos;
+
+  /// Whether a late read began after the first late read in the history had ended. One pause of
+  /// this node delays all reads in flight, which must not mark their origin as slow.
+  private boolean lateAgain;
+
   private long p95Nanos;
   private long sortedCount;
 
   void recordSample(long latencyNanos, boolean late, long nowNanos) {
     samplesNanos[(int) (count++ % MAX_SAMPLES)] = latencyNanos;
+    if (late && lateHistoryBits == 0) {
+      firstLateNanos = nowNanos;
+      lateAgain = false;
+    } else if (late && nowNanos - firstLateNanos >= latencyNanos) {
+      lateAgain = true;
+    }
     lateHistoryBits = ((lateHistoryBits << 1) | (late ? 1 : 0)) & ((1 << HISTORY_SIZE) - 1);
     if (late) {
       lastLateNanos = nowNanos;
@@ -51,6 +63,6 @@ final class ReadLatencyTracker {
     if (nowNanos - lastLateNanos > SLOW_EXPIRY_NANOS) {
       lateHistoryBits = 0;
     }
-    return Integer.bitCount(lateHistoryBits) >= SLOW_THRESHOLD;
+    return lateAgain && Integer.bitCount(lateHistoryBits) >= SLOW_THRESHOLD;
   }
 }

@@ -9,7 +9,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -19,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Streams consecutive blocks of one shard from its origin. It does not verify them.
 final class ShardBlockStream {
+  /// The flow-control window. A local origin reads half of it per I/O task.
+  static final int WINDOW_BLOCKS = 4;
+
   /// The greatest distance between stripes that are read concurrently.
   private static final int MAX_BLOCK_DISTANCE = 4;
 
@@ -52,7 +54,7 @@ final class ShardBlockStream {
     lastBlock = blocks.lastBlock();
     shardBytes = segment.shardBytes();
     nextBlock = blocks.firstBlock();
-    source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    source = env.streams().listen(WINDOW_BLOCKS * StripeLayout.BLOCK_BYTES);
     source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
     source.endHandler(_ -> onEnd());
     source.handler(this::onData);

@@ -66,8 +66,11 @@ public record ShardHandle(
   }
 
   /// Opens, reads and closes a standalone file in one task. The handle cannot read anything else.
+  ///
+  /// The root is not checked, which would cost as much as the read. The receiver verifies the
+  /// identity of every block, and a missing file is confirmed against the marker.
   static Future<ShardHandle> readFile(ShardOrigin origin, String name, Prefetch range) {
-    return origin.runChecked(() -> {
+    return origin.run(() -> {
       try (var file = origin.driver().openRead(name)) {
         return read(file, file, range).toHandle(() -> {});
       }
@@ -118,7 +121,7 @@ public record ShardHandle(
     var handle = handles.acquire(packLocation.pack());
     if (handle != null) {
       return origin
-          .runChecked(() -> read(handle.file(), packLocation, prefetch))
+          .run(() -> read(handle.file(), packLocation, prefetch))
           .map(result -> result.toHandle(() -> handles.release(handle)))
           .recover(cause -> {
             handles.invalidate(handle);

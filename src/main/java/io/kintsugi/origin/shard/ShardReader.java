@@ -8,6 +8,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.RangeStreamer;
+import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
@@ -16,6 +17,7 @@ import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle.Prefetch;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
 import java.util.List;
 
 /// Streams a range of a shard with backpressure. Holds no thread while the receiver's queue is
@@ -23,7 +25,7 @@ import java.util.List;
 public final class ShardReader extends RangeStreamer {
   private static final int BUFFER_BYTES = ShardHandle.BUFFER_BYTES;
 
-  /// Uncached reads get no kernel read-ahead, so they are larger: up to half the receiver's window.
+  /// Uncached reads get no kernel read-ahead, so they are larger.
   private static final int MIN_UNCACHED_READ_BYTES = 2 * BUFFER_BYTES;
 
   private final ShardOrigin origin;
@@ -46,14 +48,16 @@ public final class ShardReader extends RangeStreamer {
     this.request = request;
     this.shard = shard;
     this.startNanos = startNanos;
-    readSizeBytes = request.uncached() ? uncachedReadBytes(request, shard) : BUFFER_BYTES;
+    readSizeBytes = readSizeBytes(origin, request, shard);
   }
 
-  private static int uncachedReadBytes(ReadShard request, ShardHandle shard) {
+  /// Local reads cover half the receiver's window, because each one costs a thread switch.
+  private static int readSizeBytes(ShardOrigin origin, ReadShard request, ShardHandle shard) {
     int halfWindow = request.ticket().windowBytes() / 2 / BUFFER_BYTES * BUFFER_BYTES;
-    return shard.file().prefersLargeReads()
-        ? Math.max(MIN_UNCACHED_READ_BYTES, halfWindow)
-        : MIN_UNCACHED_READ_BYTES;
+    if (request.uncached()) {
+      return Math.max(MIN_UNCACHED_READ_BYTES, shard.file().prefersLargeReads() ? halfWindow : 0);
+    }
+    return Math.max(BUFFER_BYTES, origin.driver() instanceof LocalDriver ? halfWindow : 0);
   }
 
   /// Opens the shard and starts the stream.
@@ -142,7 +146,7 @@ public final class ShardReader extends RangeStreamer {
     var read =
         first && !shard.prefetch().isEmpty()
             ? Future.succeededFuture(shard.prefetch())
-            : origin.run(() -> shard.read(offset, (int) Math.min(readSizeBytes, remainingBytes)));
+            : origin.run(() -> readRange(offset, (int) Math.min(readSizeBytes, remainingBytes)));
     return read.map(buffers -> {
       // Only the first read measures the origin; later ones also wait for the receiver.
       if (first && !isEnded()) {
@@ -151,6 +155,18 @@ public final class ShardReader extends RangeStreamer {
       requireComplete(buffers, remainingBytes);
       return buffers;
     });
+  }
+
+  /// Reads through the page cache block by block, because that is the size of its pooled buffers.
+  private List<Buffer> readRange(long offset, int lengthBytes) throws DriverException {
+    if (request.uncached()) {
+      return shard.read(offset, lengthBytes);
+    }
+    var buffers = new ArrayList<Buffer>();
+    for (int position = 0; position < lengthBytes; position += BUFFER_BYTES) {
+      buffers.addAll(shard.read(offset + position, Math.min(BUFFER_BYTES, lengthBytes - position)));
+    }
+    return buffers;
   }
 
   /// Only the last buffer of the range may be partial.

@@ -4,18 +4,27 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 
 /// Streams object data into an HTTP response. Headers are sent with the first data, so an early
 /// failure still produces an error status. A later failure closes the connection, so a truncated
 /// body never appears complete.
 public final class ResponseBodyStreamer {
+  /// Data that arrived before the response starts is written in batches of about this size.
+  private static final int MAX_BATCH_BYTES = 512 * 1024;
+
   private final S3Exchange exchange;
   private final ByteStreamSource source;
   private final int status;
   private final Map<String, String> headers;
   private final long lengthBytes;
+  private List<Buffer> batch = new ArrayList<>();
+  private int batchBytes;
+  private boolean starting;
   private long sentBytes;
   private boolean headersSent;
 
@@ -38,8 +47,11 @@ public final class ResponseBodyStreamer {
     exchange.response().drainHandler(_ -> onDrain());
     source.exceptionHandler(exchange::fail);
     source.endHandler(_ -> onEnd());
+    starting = true;
     source.handler(this::onData);
     source.resume();
+    starting = false;
+    writeBatch();
   }
 
   private void sendHeadersOnce() {
@@ -62,7 +74,25 @@ public final class ResponseBodyStreamer {
       abort("The object stream is longer than its declared length");
       return;
     }
-    exchange.response().write(bytes).onSuccess(_ -> BufferLease.release(bytes));
+    batch.add(bytes);
+    batchBytes += bytes.length();
+    if (!starting || batchBytes >= MAX_BATCH_BYTES || sentBytes == lengthBytes) {
+      writeBatch();
+    }
+  }
+
+  /// Writes the collected buffers with one system call.
+  private void writeBatch() {
+    if (batch.isEmpty()) {
+      return;
+    }
+    var buffers = batch;
+    batch = new ArrayList<>();
+    batchBytes = 0;
+    exchange
+        .response()
+        .write(ZeroCopyBuffers.concatenate(buffers))
+        .onSuccess(_ -> buffers.forEach(BufferLease::release));
     if (exchange.response().writeQueueFull()) {
       source.pause();
       exchange.idleTracker().restart();

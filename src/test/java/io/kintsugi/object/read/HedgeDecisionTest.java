@@ -37,11 +37,24 @@ class HedgeDecisionTest {
   }
 
   @Test
+  void onePauseOfTheNodeDoesNotMarkOriginSlow() {
+    var tracker = new ReadLatencyTracker();
+    for (int i = 0; i < 16; i++) {
+      tracker.recordSample(50 * MILLI, true, (100 + i) * MILLI);
+    }
+    assertThat(tracker.isSlow(120 * MILLI)).isFalse();
+
+    tracker.recordSample(50 * MILLI, true, 170 * MILLI);
+    assertThat(tracker.isSlow(170 * MILLI)).isTrue();
+  }
+
+  @Test
   void frequentLateReadsMarkOriginSlowTemporarily() {
     var tracker = new ReadLatencyTracker();
-    for (int i = 0; i < 4; i++) {
-      assertThat(tracker.isSlow(0)).isFalse();
-      tracker.recordSample(1_500 * MILLI, true, 0);
+    for (int i = -3; i <= 0; i++) {
+      long nowNanos = i * 500 * MILLI;
+      assertThat(tracker.isSlow(nowNanos)).isFalse();
+      tracker.recordSample(1_500 * MILLI, true, nowNanos);
     }
     assertThat(tracker.isSlow(30_000 * MILLI)).isTrue();
     assertThat(tracker.isSlow(30_001 * MILLI)).isFalse();
