@@ -12,6 +12,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.LIST_BUCKETS;
 import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
@@ -34,6 +35,8 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -179,6 +182,35 @@ class CatalogVerticleIT {
         assertThat(notFoundReason(lookup)).isEqualTo("key");
       }
     }
+  }
+
+  /// Otherwise the first request could delete what the client writes after its retry succeeded.
+  @Test
+  void retriedDeleteDoesNotOvertakeTheQueuedOriginal() throws SQLException {
+    catalog.createBucket("queued");
+    var session = catalog.openSession();
+    catalog.put(session, "queued", "locked-key");
+    catalog.put(session, "queued", "retried");
+
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("SELECT FROM object WHERE key = 'locked-key' FOR UPDATE");
+      var blocked = requestDelete("queued", "locked-key");
+      catalog.awaitLockWaiters(1);
+      var original = requestDelete("queued", "retried");
+      var retry = requestDelete("queued", "retried");
+      await().during(Duration.ofMillis(300)).until(() -> !retry.isComplete());
+      connection.rollback();
+
+      CatalogFixture.await(Future.all(blocked, original, retry));
+    }
+    assertThat(notFoundReason(new FindObject("queued", "retried", null))).isEqualTo("key");
+  }
+
+  private static Future<?> requestDelete(String bucket, String key) {
+    var keys = List.of(new DeleteKey(key, null, WritePrecondition.NONE));
+    return catalog.bus.request(DELETE_OBJECTS, new DeleteObjects(bucket, keys));
   }
 
   @Test

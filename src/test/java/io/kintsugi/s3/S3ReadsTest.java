@@ -162,4 +162,21 @@ class S3ReadsTest {
     assertThat(s3.getObjectAsBytes(b -> b.bucket("drop").key("copy")).asUtf8String())
         .isEqualTo("x");
   }
+
+  @Test
+  void selfCopyThatAnAclAllowsDoesNotUndoAnOverwrite() throws IOException {
+    s3.createBucket(b -> b.bucket("shared").acl("public-read-write"));
+    s3.putBucketVersioning(
+        b -> b.bucket("shared").versioningConfiguration(v -> v.status("Enabled")));
+    for (var key : List.of("kept", "fault/replaced")) {
+      s3.putObject(
+          b -> b.bucket("shared").key(key).acl("public-read"), RequestBody.fromString("x"));
+      try (var client = new RawS3Client(gateway.port)) {
+        client.send(
+            "PUT /shared/%s HTTP/1.1\r\nx-amz-copy-source: shared/%s\r\n".formatted(key, key)
+                + "x-amz-metadata-directive: REPLACE\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
+        assertThat(client.receive().status()).as(key).isEqualTo(key.equals("kept") ? 200 : 412);
+      }
+    }
+  }
 }

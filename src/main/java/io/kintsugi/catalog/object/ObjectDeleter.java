@@ -10,14 +10,13 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -65,8 +64,9 @@ public final class ObjectDeleter {
       new RequestBatcher<>((bucket, keys) ->
           runTransaction(new DeleteObjects(bucket, keys)).map(DeleteResult::keys));
 
-  /// A batch has each key once, because entries for the same key would share a delete marker.
-  private final Set<BucketKey> batchedKeys = new HashSet<>();
+  /// Orders the requests for one key. In one batch they would share a delete marker, and a retry
+  /// that overtook its timed-out original would let the original delete a later write.
+  private final KeyedSerialExecutor keyQueues = new KeyedSerialExecutor();
 
   public ObjectDeleter(Database db, RuntimeEnvironment env) {
     this.db = db;
@@ -79,17 +79,13 @@ public final class ObjectDeleter {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
-    if (request.keys().size() == 1) {
-      var key = request.keys().getFirst();
-      var name = new BucketKey(request.bucket(), key.key());
-      if (batchedKeys.add(name)) {
-        return batcher
-            .submit(request.bucket(), key)
-            .andThen(_ -> batchedKeys.remove(name))
-            .map(deleted -> new DeleteResult(List.of(deleted)));
-      }
+    if (request.keys().size() != 1) {
+      return runTransaction(request);
     }
-    return runTransaction(request);
+    var key = request.keys().getFirst();
+    return keyQueues
+        .submit(request.bucket() + "/" + key.key(), () -> batcher.submit(request.bucket(), key))
+        .map(deleted -> new DeleteResult(List.of(deleted)));
   }
 
   private Future<DeleteResult> runTransaction(DeleteObjects request) {

@@ -48,9 +48,17 @@ public final class BufferLease implements AutoCloseable {
     }
   }
 
-  /// Returns a range of a buffer without copying it. The result takes over the buffer's lease, so
-  /// the caller gives up the buffer.
+  /// Returns a range of a buffer. The result takes over the buffer's lease, so the caller gives up
+  /// the buffer.
+  ///
+  /// A range of less than a quarter is copied. Backpressure counts only the visible bytes, so short
+  /// views that wait for a client could otherwise retain any amount of memory.
   public static Buffer narrow(Buffer buffer, int from, int to) {
+    if (to - from < buffer.length() / 4) {
+      var copy = ZeroCopyBuffers.wrap(buffer.getBytes(from, to));
+      release(buffer);
+      return copy;
+    }
     return buffer instanceof LeasedBuffer leased && leased.held.getAndSet(false)
         ? leased.lease().new LeasedBuffer(leased.bytes.slice(from, to - from))
         : buffer.slice(from, to);

@@ -9,6 +9,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -78,6 +79,7 @@ final class DecryptingStream extends CipherStream {
     var range = plan.plaintext();
     long from = Math.max(range.offset() - batch.offset(), 0);
     long to = Math.min(range.offset() + range.lengthBytes() - batch.offset(), batch.sizeBytes());
-    return BlockBufferPool.lease(plaintext, (int) from, (int) (to - from));
+    return BufferLease.narrow(
+        BlockBufferPool.lease(plaintext, 0, plaintext.length), (int) from, (int) to);
   }
 }

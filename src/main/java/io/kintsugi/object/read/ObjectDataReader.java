@@ -2,6 +2,7 @@ package io.kintsugi.object.read;
 
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.StripeLayout;
@@ -56,9 +57,11 @@ public final class ObjectDataReader {
   public static long memoryBytes(ObjectEntry entry, long lengthBytes) {
     int k = entry.segments().stream().mapToInt(segment -> segment.layout().k()).max().orElse(1);
     long blocks = Math.min(BUFFERED_BLOCKS, lengthBytes / StripeLayout.PAYLOAD_BYTES / k + 1);
-    return k
-        * Math.min(
-            blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.BLOCK_HEADER_BYTES);
+    long perShardBytes =
+        Math.min(blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.BLOCK_HEADER_BYTES);
+    // Even the shortest range reads a whole block, and it may cross into a second one.
+    long shardBytes = entry.segments().stream().mapToLong(Segment::shardBytes).max().orElse(0);
+    return Math.max(k * perShardBytes, 2 * Math.min(shardBytes, StripeLayout.BLOCK_BYTES));
   }
 
   /// Returns the next verified buffers, or an empty list at the end. Calls must not overlap.

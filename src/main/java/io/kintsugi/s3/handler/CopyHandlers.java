@@ -53,12 +53,7 @@ public final class CopyHandlers {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
     boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
-    var source = copy.source();
-    boolean selfCopy =
-        source.versionId() == null
-            && source.bucket().equals(copy.bucket())
-            && source.key().equals(copy.key());
-    if (!replacesMetadata && selfCopy && !changesSettings(head)) {
+    if (!replacesMetadata && isSelfCopy(copy) && !changesSettings(head)) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
           "This copy request is illegal because it is trying to copy an object to itself without"
@@ -85,6 +80,10 @@ public final class CopyHandlers {
     return keepAlive.respond(context.exchange(), response);
   }
 
+  private static boolean isSelfCopy(S3Operation.CopyObject copy) {
+    return copy.source().equals(new CopySource(copy.bucket(), copy.key(), null));
+  }
+
   public static boolean changesSettings(S3RequestHead head) {
     return head.header(StoredHeaders.STORAGE_CLASS) != null
         || EncryptionHeaders.parse(head) != null
@@ -99,8 +98,20 @@ public final class CopyHandlers {
       return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
     }
     var attributes = NewVersionAttributes.of(context);
-    return checkSourceConditions(context.head(), copy.source())
-        .compose(condition -> requestCopy(context, copy, condition, info, attributes, inherited));
+    var sourceCondition =
+        isSelfCopy(copy) && context.exchange().access().pinVersion(null) != null
+            ? findAuthorizedSource(context, copy.source())
+                .map(found -> new WritePrecondition(found.etag(), null))
+            : checkSourceConditions(context.head(), copy.source());
+    return sourceCondition.compose(
+        condition -> requestCopy(context, copy, condition, info, attributes, inherited));
+  }
+
+  private Future<ObjectInfo> findAuthorizedSource(S3RequestContext context, CopySource source) {
+    var versionId = context.exchange().access().pinVersion(source.versionId());
+    return findSource(
+        new CopySource(source.bucket(), source.key(), versionId),
+        ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX));
   }
 
   /// Applies the target's policy to the source's tags. The copy gets exactly the tags that were
@@ -111,11 +122,8 @@ public final class CopyHandlers {
       @Nullable ObjectInfo info,
       int attemptsLeft) {
     var access = context.exchange().access();
-    var source = copy.source();
     var attributes = new HashMap<>(NewVersionAttributes.of(context));
-    return findSource(
-            new CopySource(source.bucket(), source.key(), access.pinVersion(source.versionId())),
-            ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX))
+    return findAuthorizedSource(context, copy.source())
         .compose(found -> {
           var tags = VersionAttributes.tags(found.attributes());
           access.requireInheritedTags(copy, tags);
@@ -129,6 +137,9 @@ public final class CopyHandlers {
                 : Future.failedFuture(cause));
   }
 
+  /// A self-copy is pinned by `condition` only. Naming a version would make it a restore, which
+  /// undoes a concurrent overwrite.
+  ///
   /// @param inherited the name prefixes of the attributes to take from the source
   private Future<ObjectContract.ObjectStored> requestCopy(
       S3RequestContext context,
@@ -144,7 +155,7 @@ public final class CopyHandlers {
         new ObjectContract.CopyObject(
             source.bucket(),
             source.key(),
-            context.exchange().access().pinVersion(source.versionId()),
+            isSelfCopy(copy) ? null : context.exchange().access().pinVersion(source.versionId()),
             condition,
             copy.bucket(),
             copy.key(),

@@ -30,12 +30,23 @@ class BlockBufferPoolTest {
   }
 
   @Test
+  void shortRangeDoesNotRetainItsBlock() {
+    var block = new byte[BLOCK_BYTES];
+    block[70] = 7;
+
+    var narrowed = BufferLease.narrow(BlockBufferPool.lease(block, 0, BLOCK_BYTES), 70, 72);
+
+    assertThat(block[0]).as("poisoned on release").isNotZero();
+    assertThat(narrowed.getBytes()).containsExactly(7, 0);
+  }
+
+  @Test
   void narrowedBufferTakesOverTheLease() {
     var block = new byte[BLOCK_BYTES];
     block[70] = 7;
-    var leased = BlockBufferPool.lease(block, 6, 100);
+    var leased = BlockBufferPool.lease(block, 66, 8);
 
-    var narrowed = BufferLease.narrow(leased, 64, 66);
+    var narrowed = BufferLease.narrow(leased, 4, 6);
     BufferLease.release(leased);
     assertThat(narrowed.getBytes()).containsExactly(7, 0);
 
