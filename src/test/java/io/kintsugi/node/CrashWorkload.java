@@ -25,6 +25,10 @@ final class CrashWorkload {
   private static final int CLIENTS = 4;
   private static final int STEPS = 20;
   private static final int FILE_BYTES = 1_700_000;
+
+  /// Its 6+2 shards exceed 1 MiB, so they are written with direct I/O.
+  private static final int DIRECT_IO_BYTES = 6_500_000;
+
   private static final int SMALL_BYTES = 60_000;
   private static final int PART_BYTES = 5 * 1024 * 1024;
   private static final int DAMAGED_OBJECTS = 3;
@@ -53,6 +57,7 @@ final class CrashWorkload {
       case PUT_SMALL, OVERWRITE_SMALL, HEAL_SMALL, COMPACT, STOP ->
           new Content(seed, List.of(SMALL_BYTES + 10 * version));
       case MULTIPART -> new Content(seed, List.of(PART_BYTES, 300_000 + version));
+      case PUT_FILE, HEAL_FILE -> new Content(seed, List.of(DIRECT_IO_BYTES + version));
       default -> new Content(seed, List.of(FILE_BYTES + version));
     };
   }
