@@ -15,6 +15,7 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ErrorResponse;
 import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.PathSuggester;
+import io.kintsugi.web.ResponseBodyWriter;
 import io.kintsugi.web.ResponseEnvelope;
 import io.kintsugi.web.RestErrorCode;
 import io.kintsugi.web.StalledRequestLimiter;
@@ -345,10 +346,7 @@ final class RestRequestPipeline {
         response.putHeader(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
         response.putHeader("Cache-Control", "no-store");
         // A truncated response must not appear complete.
-        bytes
-            .pipe()
-            .endOnFailure(false)
-            .to(response)
+        ResponseBodyWriter.transfer(bytes, response)
             .onFailure(cause -> {
               if (!isClientDisconnect(cause)) {
                 LOG.warn(

@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
@@ -77,7 +78,7 @@ class OverloadIT {
 
   @Test
   void excessDownloadsReceiveSlowDownWhileClientsDoNotRead() throws Exception {
-    var url = presignDownload();
+    var url = presignDownload("stored");
     var sockets = new ArrayList<Socket>();
     try {
       for (int i = 0; i < CLIENTS; i++) {
@@ -88,6 +89,33 @@ class OverloadIT {
         statuses.add(readStatus(socket));
       }
       assertThat(statuses).containsOnly(200, 503);
+    } finally {
+      for (var socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  /// These objects are small enough to leave their streams completely, and together larger than the
+  /// heap. The clients have tiny receive windows, so that the kernel buffers little.
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void unreadResponsesCountTowardsTheBudget(boolean throughS3) throws Exception {
+    s3.put(BUCKET, "medium", Arrays.copyOf(OBJECT, 3 << 20));
+    var url =
+        throughS3
+            ? presignDownload("medium")
+            : URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=medium");
+    var sockets = new ArrayList<Socket>();
+    try {
+      int status = 200;
+      while (status == 200 && sockets.size() < 100) {
+        var socket = new Socket();
+        sockets.add(socket);
+        socket.setReceiveBufferSize(1024);
+        status = readStatus(sendHead(socket, "GET", url, 0));
+      }
+      assertThat(status).isEqualTo(503);
     } finally {
       for (var socket : sockets) {
         socket.close();
@@ -131,7 +159,7 @@ class OverloadIT {
         sockets.add(
             method.equals("PUT")
                 ? sendHead(method, upload, OBJECT.length)
-                : sendHead(method, presignDownload(), 0));
+                : sendHead(method, presignDownload("stored"), 0));
       }
       var statuses = new ArrayList<Integer>();
       await()
@@ -161,12 +189,12 @@ class OverloadIT {
     }
   }
 
-  private static URI presignDownload() throws Exception {
+  private static URI presignDownload(String key) throws Exception {
     try (var presigner = NodeS3Client.presigner(node.s3Url())) {
       return presigner
           .presignGetObject(p ->
               p.signatureDuration(Duration.ofMinutes(5))
-                  .getObjectRequest(b -> b.bucket(BUCKET).key("stored")))
+                  .getObjectRequest(b -> b.bucket(BUCKET).key(key)))
           .url()
           .toURI();
     }
@@ -201,7 +229,11 @@ class OverloadIT {
   }
 
   private static Socket sendHead(String method, URI url, int contentLength) throws IOException {
-    var socket = new Socket();
+    return sendHead(new Socket(), method, url, contentLength);
+  }
+
+  private static Socket sendHead(Socket socket, String method, URI url, int contentLength)
+      throws IOException {
     socket.connect(new InetSocketAddress(url.getHost(), url.getPort()), TIMEOUT_MILLIS);
     socket.setSoTimeout(TIMEOUT_MILLIS);
     var target = url.getRawPath() + (url.getRawQuery() == null ? "" : "?" + url.getRawQuery());

@@ -37,6 +37,7 @@ public final class RunningNode implements AutoCloseable {
       List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms256m");
   private static final List<String> PRODUCTION_OPTIONS =
       List.of(
+          "-XX:+UseParallelGC",
           "--add-modules=jdk.incubator.vector",
           "@" + Path.of("bin/compiler.options").toAbsolutePath());
 

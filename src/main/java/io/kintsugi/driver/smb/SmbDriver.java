@@ -5,6 +5,7 @@ import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OPEN;
 import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OVERWRITE;
 
 import com.hierynomus.msdtyp.AccessMask;
+import com.hierynomus.msfscc.fileinformation.FileAllInformation;
 import com.hierynomus.mssmb2.SMB2CreateDisposition;
 import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
@@ -25,6 +26,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on an SMB 3 share.
@@ -33,9 +36,17 @@ import org.jspecify.annotations.Nullable;
 /// then fails with [DriverError.AccessDenied]. On case-insensitive servers a file is accessible
 /// only under its listed spelling, and conflicting names are rejected.
 public final class SmbDriver implements StorageDriver {
+  private static final int NAME_LOCK_STRIPES = 64;
+
   private final SmbSettings settings;
   private final ConnectionPool<SmbConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
+
+  /// Keeps lookups of a name from overlapping this driver's renames onto it, because Samba can then
+  /// report the file as missing. A lock is held for one lookup or rename, and only with a
+  /// connection lease.
+  private final List<ReentrantReadWriteLock> nameLocks =
+      Stream.generate(ReentrantReadWriteLock::new).limit(NAME_LOCK_STRIPES).toList();
 
   public SmbDriver(SmbSettings settings) {
     this.settings = settings;
@@ -44,6 +55,27 @@ public final class SmbDriver implements StorageDriver {
 
   private interface Operation<T> {
     T call(DiskShare share) throws DriverException;
+  }
+
+  private ReentrantReadWriteLock lockFor(String name) {
+    return nameLocks.get(Math.floorMod(name.hashCode(), NAME_LOCK_STRIPES));
+  }
+
+  private <T> Operation<T> excludingRename(String name, Operation<T> lookup) {
+    return share -> {
+      var lock = lockFor(name).readLock();
+      lock.lock();
+      try {
+        return lookup.call(share);
+      } finally {
+        lock.unlock();
+      }
+    };
+  }
+
+  private FileAllInformation lookUp(String name) throws DriverException {
+    return callIdempotent(
+        name, excludingRename(name, share -> SmbEntryLookup.stat(share, path(name), name)));
   }
 
   /// Runs an operation that may be retried on a new connection.
@@ -128,11 +160,7 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return callIdempotent(
-        name,
-        share ->
-            SmbDirectoryLister.toEntry(
-                PathValidator.fileName(name), SmbEntryLookup.stat(share, path(name), name)));
+    return SmbDirectoryLister.toEntry(PathValidator.fileName(name), lookUp(name));
   }
 
   /// Fails with [DriverError.CaseConflict] if the name differs from an existing one only in case.
@@ -259,7 +287,7 @@ public final class SmbDriver implements StorageDriver {
             new SmbFile(
                 name,
                 lease,
-                callMapped(name, lease.connection(), operation),
+                callMapped(name, lease.connection(), excludingRename(name, operation)),
                 settings.pool().timeout()));
   }
 
@@ -274,10 +302,7 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return callIdempotent(
-        name,
-        share ->
-            SmbEntryLookup.stat(share, path(name), name).getStandardInformation().getEndOfFile());
+    return lookUp(name).getStandardInformation().getEndOfFile();
   }
 
   @Override
@@ -375,7 +400,13 @@ public final class SmbDriver implements StorageDriver {
     while (true) {
       try {
         file.perform(open -> {
-          open.rename(target, true);
+          var lock = lockFor(name).writeLock();
+          lock.lock();
+          try {
+            open.rename(target, true);
+          } finally {
+            lock.unlock();
+          }
           return true;
         });
         return;

@@ -204,7 +204,7 @@ public final class OriginPreflightCheck {
           reason == null ? markerState.label() : reason,
           markerState == MarkerState.UNREADABLE
               ? "Check the connection and the credentials."
-              : "Use an empty location that no other origin uses.");
+              : "Use a new id and an empty location that no other origin uses.");
     }
   }
 

@@ -2,9 +2,8 @@ package io.kintsugi.s3.http;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
-import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.web.ResponseBodyWriter;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,9 +41,6 @@ public final class ResponseBodyStreamer {
   }
 
   public void start() {
-    // Set this first: an already failed source ends the response as soon as it has an exception
-    // handler.
-    exchange.response().drainHandler(_ -> onDrain());
     source.exceptionHandler(exchange::fail);
     source.endHandler(_ -> onEnd());
     starting = true;
@@ -89,19 +85,12 @@ public final class ResponseBodyStreamer {
     var buffers = batch;
     batch = new ArrayList<>();
     batchBytes = 0;
-    exchange
-        .response()
-        .write(ZeroCopyBuffers.concatenate(buffers))
-        .onSuccess(_ -> buffers.forEach(BufferLease::release));
-    if (exchange.response().writeQueueFull()) {
-      source.pause();
-      exchange.idleTracker().restart();
-    }
-  }
-
-  private void onDrain() {
-    exchange.idleTracker().suspend();
-    source.resume();
+    exchange.idleTracker().restart();
+    ResponseBodyWriter.write(exchange.response(), source, buffers)
+        .onSuccess(_ -> {
+          exchange.idleTracker().suspend();
+          source.resume();
+        });
   }
 
   private void onEnd() {

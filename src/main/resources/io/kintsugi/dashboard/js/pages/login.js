@@ -17,7 +17,7 @@ export const LoginPage = ({ notice }) => html`
       <${Form} onSubmit=${signIn} submitLabel="Sign in">
         <${Field} name="token" label="API token" type="password" required autofocus pattern="[ -~]+"
           autocomplete="current-password"
-          help=${html`Create one with <code>kintsugi tokens create</code>.`} />
+          help=${html`Create one with <code>kintsugi tokens add</code>.`} />
       <//>
     </div>
   </main>`;
