@@ -10,11 +10,14 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -24,6 +27,10 @@ import java.util.stream.Stream;
 /// [DeletePlan].
 public final class ObjectDeleter {
   private static final int MAX_KEYS = 1000;
+
+  /// Shorter than the timeouts of the bus and of S3 clients. A caller that has given up may write
+  /// the key again, and a delete that was held up by another key's lock would remove that write.
+  private static final Duration DEADLINE = Duration.ofSeconds(20);
 
   private static final String FIND_NONCURRENT =
       "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
@@ -57,12 +64,13 @@ public final class ObjectDeleter {
          AND n.version_id IS NULL
       """;
 
+  private record QueuedKey(DeleteKey key, long receivedNanos) {}
+
   private final Database db;
   private final RuntimeEnvironment env;
   private final ObjectLockClock lockClock;
-  private final RequestBatcher<DeleteKey, DeletedKey> batcher =
-      new RequestBatcher<>((bucket, keys) ->
-          runTransaction(new DeleteObjects(bucket, keys)).map(DeleteResult::keys));
+  private final RequestBatcher<QueuedKey, DeletedKey> batcher =
+      new RequestBatcher<>(this::runBatch);
 
   /// Orders the requests for one key. In one batch they would share a delete marker, and a retry
   /// that overtook its timed-out original would let the original delete a later write.
@@ -80,15 +88,32 @@ public final class ObjectDeleter {
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
     if (request.keys().size() != 1) {
-      return runTransaction(request);
+      return runTransaction(request, env.nanos());
     }
-    var key = request.keys().getFirst();
+    var queued = new QueuedKey(request.keys().getFirst(), env.nanos());
     return keyQueues
-        .submit(request.bucket() + "/" + key.key(), () -> batcher.submit(request.bucket(), key))
+        .submit(
+            request.bucket() + "/" + queued.key().key(),
+            () -> batcher.submit(request.bucket(), queued))
         .map(deleted -> new DeleteResult(List.of(deleted)));
   }
 
-  private Future<DeleteResult> runTransaction(DeleteObjects request) {
+  private Future<List<DeletedKey>> runBatch(String bucket, List<QueuedKey> batch) {
+    var request = new DeleteObjects(bucket, batch.stream().map(QueuedKey::key).toList());
+    long oldestNanos = batch.stream().mapToLong(QueuedKey::receivedNanos).min().orElseThrow();
+    return runTransaction(request, oldestNanos).map(DeleteResult::keys);
+  }
+
+  private DeleteResult requireInTime(DeleteResult result, long receivedNanos) {
+    if (env.nanos() - receivedNanos > DEADLINE.toNanos()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The delete waited too long for the catalog and was not applied. Retry the request.");
+    }
+    return result;
+  }
+
+  private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.inTransactionAtMostOnce(tx ->
             ObjectRowMapper.lockBucket(tx, request.bucket())
@@ -97,7 +122,8 @@ public final class ObjectDeleter {
                   if (bucket == null) {
                     throw CatalogErrors.bucketNotFound(request.bucket());
                   }
-                  return planAndExecute(tx, bucket, request);
+                  return planAndExecute(tx, bucket, request)
+                      .map(result -> requireInTime(result, receivedNanos));
                 }))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit());
   }
