@@ -132,7 +132,16 @@ class ClockSkewIT {
             put(store, "rewritten", expected.size() + System.nanoTime(), SMALL_BYTES);
             return true;
           });
-      put(store, "rewritten", System.nanoTime(), SMALL_BYTES);
+      // Every writer and every origin has its own session and learns of its expiry separately, so
+      // one successful write does not show that all of them were replaced.
+      await("an overwrite under new sessions")
+          .atMost(TIMEOUT)
+          .ignoreExceptionsMatching(
+              failure -> String.valueOf(failure.getMessage()).contains("write session expired"))
+          .until(() -> {
+            put(store, "rewritten", System.nanoTime(), SMALL_BYTES);
+            return true;
+          });
       for (var object : expected.entrySet()) {
         assertThat(store.get(BUCKET, object.getKey()))
             .as(object.getKey())

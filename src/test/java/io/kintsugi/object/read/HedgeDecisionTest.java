@@ -52,7 +52,7 @@ class HedgeDecisionTest {
   void frequentLateReadsMarkOriginSlowTemporarily() {
     var tracker = new ReadLatencyTracker();
     for (int i = -3; i <= 0; i++) {
-      long nowNanos = i * 500 * MILLI;
+      long nowNanos = i * 500L * MILLI;
       assertThat(tracker.isSlow(nowNanos)).isFalse();
       tracker.recordSample(1_500 * MILLI, true, nowNanos);
     }
