@@ -389,7 +389,7 @@ final class KintsugiNode {
     var json = new JsonObject();
     json.put("node", config.node())
         .put("mode", config.mode().label())
-        .put("life", processInstanceId)
+        .put("processInstanceId", processInstanceId)
         .put("version", BuildVersion.TEXT);
     switch (entry.name()) {
       case "catalog" ->
@@ -409,8 +409,8 @@ final class KintsugiNode {
               .put("startDelayMillis", 2_000);
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
-          json.put("folder", config.dataDir().resolve("cache").toString())
-              .put("content", config.cacheMode())
+          json.put("directory", config.dataDir().resolve("cache").toString())
+              .put("cacheMode", config.cacheMode())
               .put("limitBytes", config.cacheBytes());
       case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
@@ -421,7 +421,7 @@ final class KintsugiNode {
       }
       case "origin" -> addOriginConfig(json);
       case "object", "scan", "journal", "heal" -> json.put("keyFile", keyFile(config).toString());
-      case "member" -> json.put("started", Instant.now().toString());
+      case "member" -> json.put("startedAt", Instant.now().toString());
       case "rest" ->
           json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
       case "grpc" ->
@@ -488,7 +488,7 @@ final class KintsugiNode {
     }
     var pool = config.pool();
     json.put("keyFile", keyFile(config).toString())
-        .put("dataFolder", config.dataDir().toString())
+        .put("dataDir", config.dataDir().toString())
         .put("zone", config.cluster() == null ? null : config.cluster().zone())
         .put("origins", list)
         .put(

@@ -29,16 +29,16 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
   }
 
   static CacheConfig parse(JsonObject config) {
-    var directory = config.getString("folder");
+    var directory = config.getString("directory");
     if (directory == null) {
-      throw new IllegalArgumentException("cache: folder is missing");
+      throw new IllegalArgumentException("cache: directory is missing");
     }
     long limitBytes = config.getLong("limitBytes", DEFAULT_LIMIT_BYTES);
     if (limitBytes < 0) {
       throw new IllegalArgumentException("cache: limitBytes must not be negative");
     }
     return new CacheConfig(
-        Path.of(directory), parseMode(config.getString("content", "remote")), limitBytes);
+        Path.of(directory), parseMode(config.getString("cacheMode", "remote")), limitBytes);
   }
 
   private static Mode parseMode(String wireName) {
@@ -48,6 +48,6 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
       }
     }
     throw new IllegalArgumentException(
-        "cache: content must be one of " + List.of("off", "remote", "all") + ", not " + wireName);
+        "cache: cacheMode must be one of " + List.of("off", "remote", "all") + ", not " + wireName);
   }
 }

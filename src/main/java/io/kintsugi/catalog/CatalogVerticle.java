@@ -118,7 +118,7 @@ import org.slf4j.LoggerFactory;
 /// - `orphanGraceMillis`: how long orphans are retained (one day)
 /// - `leaseMillis`: the lease of write sessions (one minute)
 /// - `singletonLeaseMillis`: the lease of services that run on one node (ten seconds)
-/// - `silenceMillis`: how long commits and lookups wait for an unresponsive database (one minute)
+/// - `idleTimeoutMillis`: how long commits and lookups wait for a silent database (one minute)
 /// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
 ///   write no shards wait until they are journaled.
 public final class CatalogVerticle extends VerticleBase {
@@ -251,7 +251,7 @@ public final class CatalogVerticle extends VerticleBase {
     clustered = env.bus().isClustered();
     int size = config.getInteger("poolSize", DEFAULT_POOL_SIZE);
     var idleTimeout =
-        Duration.ofMillis(config.getLong("silenceMillis", DEFAULT_IDLE_TIMEOUT_MILLIS));
+        Duration.ofMillis(config.getLong("idleTimeoutMillis", DEFAULT_IDLE_TIMEOUT_MILLIS));
     var db =
         openDatabase(
             connectionConfig, size, DEFAULT_SETTINGS, PgPoolFactory.DEFAULT_READ_TIMEOUT, env);

@@ -48,7 +48,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
   /// @param config the verticle's configuration, which holds the node name and the process id
   public static VertxEnvironment of(Vertx vertx, JsonObject config) {
     return new VertxEnvironment(
-        vertx, config.getString("node", "node-1"), config.getString("life"));
+        vertx, config.getString("node", "node-1"), config.getString("processInstanceId"));
   }
 
   @Override

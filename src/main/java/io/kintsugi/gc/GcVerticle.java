@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// are:
 ///
 /// - `periodMillis`: time between passes
-/// - `firstMillis`: delay before the first pass
-/// - `namesPerSecond`: file deletions per origin
+/// - `initialDelayMillis`: delay before the first pass
+/// - `filesPerSecond`: file deletions per origin
 /// - `compactPercent`: live share below which a pack is compacted; 0 disables compaction
 /// - `compactPeriodMillis`: time between checks of all packs for compaction
 /// - `recordsPerSecond`: records copied per origin during compaction
@@ -32,8 +32,9 @@ public final class GcVerticle extends VerticleBase {
     var env = VertxEnvironment.of(vertx, config());
     long periodMillis = config().getLong("periodMillis", DEFAULT_PERIOD_MILLIS);
     long initialDelayMillis =
-        config().getLong("firstMillis", Math.min(DEFAULT_INITIAL_DELAY_MILLIS, periodMillis));
-    int filesPerSecond = config().getInteger("namesPerSecond", DEFAULT_FILES_PER_SECOND);
+        config()
+            .getLong("initialDelayMillis", Math.min(DEFAULT_INITIAL_DELAY_MILLIS, periodMillis));
+    int filesPerSecond = config().getInteger("filesPerSecond", DEFAULT_FILES_PER_SECOND);
     int compactPercent = config().getInteger("compactPercent", DEFAULT_COMPACT_PERCENT);
     long compactMillis = config().getLong("compactPeriodMillis", DEFAULT_COMPACT_PERIOD_MILLIS);
     int recordsPerSecond = config().getInteger("recordsPerSecond", DEFAULT_RECORDS_PER_SECOND);

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// One node runs the journal at a time. The catalogs of the others follow its verdict.
 ///
 /// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
-/// between snapshots, and `tendMillis` is the maintenance interval.
+/// between snapshots, and `maintenanceMillis` is the maintenance interval.
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -92,7 +92,7 @@ public final class JournalVerticle extends VerticleBase {
     bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
     env.every(POLL_INTERVAL, coordinator::poll);
     var maintenanceInterval =
-        Duration.ofMillis(config().getLong("tendMillis", DEFAULT_MAINTENANCE_MILLIS));
+        Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
     env.every(maintenanceInterval, coordinator::runMaintenance);
     return bus.registered().compose(_ -> coordinator.start());
   }

@@ -16,7 +16,7 @@ public final class MemberVerticle extends VerticleBase {
         new LocalNodeInfo(
             env.node(),
             config().getString("version", "unknown"),
-            Instant.parse(config().getString("started", env.clock().instant().toString())),
+            Instant.parse(config().getString("startedAt", env.clock().instant().toString())),
             vertx.sharedData().getLocalMap("kintsugi.node"),
             vertx.sharedData().getLocalMap("kintsugi.ports"));
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Configuration:
 /// - `periodMillis`: time between sweeps (one hour)
-/// - `firstMillis`: delay from taking the lease to the first sweep (five minutes)
+/// - `initialDelayMillis`: delay from taking the lease to the first sweep (five minutes)
 public final class RetentionVerticle extends VerticleBase {
   private static final long DEFAULT_PERIOD_MILLIS = 3_600_000;
-  private static final long DEFAULT_FIRST_MILLIS = 300_000;
+  private static final long DEFAULT_INITIAL_DELAY_MILLIS = 300_000;
 
   private @Nullable SingletonRunner runner;
 
@@ -23,9 +23,9 @@ public final class RetentionVerticle extends VerticleBase {
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
     long periodMillis = config().getLong("periodMillis", DEFAULT_PERIOD_MILLIS);
-    long firstMillis = config().getLong("firstMillis", DEFAULT_FIRST_MILLIS);
-    if (periodMillis < 1 || firstMillis < 1) {
-      return Future.failedFuture("retention: periodMillis and firstMillis must be positive");
+    long initialDelayMillis = config().getLong("initialDelayMillis", DEFAULT_INITIAL_DELAY_MILLIS);
+    if (periodMillis < 1 || initialDelayMillis < 1) {
+      return Future.failedFuture("retention: periodMillis and initialDelayMillis must be positive");
     }
     env.bus().handle(RetentionContract.DRY_RUN, change -> RetentionSweep.dryRun(env, change));
     runner =
@@ -34,7 +34,7 @@ public final class RetentionVerticle extends VerticleBase {
             RetentionContract.LEASE,
             term -> {
               new SweepScheduler(term)
-                  .start(Duration.ofMillis(firstMillis), Duration.ofMillis(periodMillis));
+                  .start(Duration.ofMillis(initialDelayMillis), Duration.ofMillis(periodMillis));
               return Future.succeededFuture();
             });
     return runner.start().compose(_ -> env.bus().registered());

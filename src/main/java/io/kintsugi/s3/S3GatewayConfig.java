@@ -48,7 +48,7 @@ record S3GatewayConfig(
           "A configured S3 key requires accessKey and exactly one of secretFile and secretKey");
     }
     if (idleMillis < 1 || keepAliveMillis < 1) {
-      throw new IllegalArgumentException("idleMillis and quietMillis must be positive");
+      throw new IllegalArgumentException("idleMillis and keepAliveMillis must be positive");
     }
   }
 
@@ -64,7 +64,7 @@ record S3GatewayConfig(
         json.getLong("requestMemoryBytes", Runtime.getRuntime().maxMemory() / HEAP_DIVISOR),
         Path.of(json.getString("spoolDirectory", System.getProperty("java.io.tmpdir"))),
         json.getLong("idleMillis", 60_000L),
-        json.getLong("quietMillis", 10_000L),
+        json.getLong("keepAliveMillis", 10_000L),
         json.getString("domain"),
         json.getBoolean("signatureV2", true),
         json.getBoolean("behindTlsProxy", false));

@@ -63,8 +63,8 @@ class CacheVerticleTest {
   private void start(String mode) {
     var config =
         new JsonObject()
-            .put("folder", directory.resolve("cache").toString())
-            .put("content", mode)
+            .put("directory", directory.resolve("cache").toString())
+            .put("cacheMode", mode)
             .put("limitBytes", LIMIT_BYTES);
     deployment =
         vertx

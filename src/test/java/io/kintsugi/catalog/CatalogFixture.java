@@ -145,7 +145,7 @@ public final class CatalogFixture implements AutoCloseable {
         first.address,
         new JsonObject()
             .put("postgres", proxied.revealUri())
-            .put("silenceMillis", idleTimeoutMillis));
+            .put("idleTimeoutMillis", idleTimeoutMillis));
   }
 
   String uri() {

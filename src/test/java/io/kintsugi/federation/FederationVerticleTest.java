@@ -577,7 +577,7 @@ class FederationVerticleTest {
   @Test
   @DisplayName("B7: cached metadata and content are served during an outage")
   void servesFromCacheDuringOutage(@TempDir Path directory) {
-    var cache = new JsonObject().put("folder", directory.toString()).put("content", "all");
+    var cache = new JsonObject().put("directory", directory.toString()).put("cacheMode", "all");
     vertx.deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(cache)).await();
     var bytes = random(5, 300_000);
     var a = addOrigin("a");

@@ -70,7 +70,7 @@ class GcVerticleTest {
     bus.subscribe(GcContract.ORPHAN_LIMIT_EXCEEDED, orphanLimitEvents::add);
     bus.registered().await();
     var config =
-        new JsonObject().put("periodMillis", 3_600_000).put("namesPerSecond", filesPerSecond);
+        new JsonObject().put("periodMillis", 3_600_000).put("filesPerSecond", filesPerSecond);
     vertx.deployVerticle(new GcVerticle(), new DeploymentOptions().setConfig(config)).await();
   }
 

@@ -61,7 +61,8 @@ class HealSessionTest {
 
   private String deploy(String instanceId) throws Exception {
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config = new JsonObject().put("keyFile", keyFile.toString()).put("life", instanceId);
+    var config =
+        new JsonObject().put("keyFile", keyFile.toString()).put("processInstanceId", instanceId);
     return await(
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }

@@ -80,7 +80,7 @@ class JournalVerticleTest {
         new JsonObject()
             .put("keyFile", directory.resolve("key").toString())
             .put("snapshotBytes", snapshotBytes)
-            .put("tendMillis", maintenanceMillis);
+            .put("maintenanceMillis", maintenanceMillis);
     deployment =
         vertx
             .deployVerticle(new JournalVerticle(), new DeploymentOptions().setConfig(config))

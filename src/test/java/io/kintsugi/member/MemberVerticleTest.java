@@ -38,7 +38,7 @@ class MemberVerticleTest {
         new JsonObject()
             .put("node", "node-7")
             .put("version", "1.2.3")
-            .put("started", "2024-01-15T10:30:00Z");
+            .put("startedAt", "2024-01-15T10:30:00Z");
     vertx.deployVerticle(new MemberVerticle(), new DeploymentOptions().setConfig(config)).await();
   }
 

@@ -195,8 +195,8 @@ class CrashPointsIT {
           .put(
               "config",
               new JsonObject()
-                  .put("firstMillis", 600_000)
-                  .put("namesPerSecond", 10_000)
+                  .put("initialDelayMillis", 600_000)
+                  .put("filesPerSecond", 10_000)
                   .put("recordsPerSecond", 10_000));
     }
     Files.writeString(verticles(), config.encodePrettily());

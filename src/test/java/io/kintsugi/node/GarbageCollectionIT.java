@@ -82,8 +82,8 @@ class GarbageCollectionIT {
             "config",
             new JsonObject()
                 .put("periodMillis", 300)
-                .put("firstMillis", 100)
-                .put("namesPerSecond", 10_000));
+                .put("initialDelayMillis", 100)
+                .put("filesPerSecond", 10_000));
     var file = data.resolveSibling(data.getFileName() + "-verticles.json");
     return Files.writeString(file, config.encodePrettily());
   }

@@ -100,8 +100,8 @@ class PackCompactionIT {
             "config",
             new JsonObject()
                 .put("periodMillis", 200)
-                .put("firstMillis", 100)
-                .put("namesPerSecond", 10_000)
+                .put("initialDelayMillis", 100)
+                .put("filesPerSecond", 10_000)
                 .put("compactPeriodMillis", 100)
                 .put("recordsPerSecond", 5));
     var file = data.resolveSibling(data.getFileName() + "-verticles.json");

@@ -46,7 +46,7 @@ class OriginDirectoryTest {
         new OriginFixture(vertx, directory)
             .with("clustered", true)
             .with("node", "a")
-            .with("dataFolder", directory.toString());
+            .with("dataDir", directory.toString());
   }
 
   private OriginDefinition definition(String id, OriginKind kind) {

@@ -144,12 +144,12 @@ class OriginRegistryTest {
     var disk =
         OriginDefinition.of("disk-2", OriginKind.LOCAL, Map.of("path", data + "/origins/disk-2"));
     Files.createDirectories(data.resolve("origins"));
-    var first = fixture.with("dataFolder", data.toString()).start();
+    var first = fixture.with("dataDir", data.toString()).start();
     create(disk);
     fixture.stop(first);
     var moved = directory.resolve("moved");
     Files.move(data, moved);
-    fixture.with("dataFolder", moved.toString()).start();
+    fixture.with("dataDir", moved.toString()).start();
     assertThat(fixture.state("disk-2").marker()).isEqualTo(MarkerState.OURS);
   }
 

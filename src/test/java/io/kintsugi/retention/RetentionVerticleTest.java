@@ -71,7 +71,7 @@ class RetentionVerticleTest {
     vertx
         .deployVerticle(
             new RetentionVerticle(),
-            new DeploymentOptions().setConfig(JsonObject.of("firstMillis", 1)))
+            new DeploymentOptions().setConfig(JsonObject.of("initialDelayMillis", 1)))
         .await();
   }
 

@@ -25,7 +25,7 @@ class S3TimeoutTest {
   static void start() {
     gateway =
         new S3GatewayFixture(
-            new JsonObject().put("idleMillis", IDLE_MILLIS).put("quietMillis", 200));
+            new JsonObject().put("idleMillis", IDLE_MILLIS).put("keepAliveMillis", 200));
     s3 = gateway.client();
     s3.createBucket(b -> b.bucket("b-1"));
   }

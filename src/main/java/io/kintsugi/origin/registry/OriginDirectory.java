@@ -83,7 +83,7 @@ public final class OriginDirectory {
 
   private record PeerReport(OriginOwner owner, long expiresAtNanos) {}
 
-  /// @param config the verticle's configuration, with the optional keys `dataFolder` and `zone`
+  /// @param config the verticle's configuration, with the optional keys `dataDir` and `zone`
   public OriginDirectory(
       RuntimeEnvironment env,
       Vertx vertx,
@@ -93,7 +93,7 @@ public final class OriginDirectory {
     this.env = env;
     this.registry = registry;
     this.onStateChanged = onStateChanged;
-    files = new NodeIdentityFiles(vertx, config.getString("dataFolder"));
+    files = new NodeIdentityFiles(vertx, config.getString("dataDir"));
     clustered = config.getBoolean("clustered", env.bus().isClustered());
     zone = config.getString("zone");
   }

@@ -227,8 +227,7 @@ public final class OriginRegistry {
   }
 
   private DefinitionRow resolvePath(DefinitionRow row) {
-    var definition =
-        OriginDefinitionMerger.resolve(row.definition(), config.getString("dataFolder"));
+    var definition = OriginDefinitionMerger.resolve(row.definition(), config.getString("dataDir"));
     return new DefinitionRow(definition, row.wrappedSecrets(), row.version());
   }
 
@@ -244,7 +243,7 @@ public final class OriginRegistry {
 
   SaveDefinition toSaveRequest(
       OriginDefinition definition, OriginCredentials credentials, long expectedVersion) {
-    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataFolder"));
+    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataDir"));
     return new SaveDefinition(
         relative, cipher.encrypt(definition.id(), credentials), expectedVersion);
   }
