@@ -118,6 +118,7 @@ class ArchitectureTest {
             BASE + ".driver..",
             BASE + ".common..",
             BASE + ".sql..",
+            BASE + ".authorization..",
             BASE + ".web..")
         .should()
         .dependOnClassesThat()

@@ -2,6 +2,7 @@ package io.kintsugi.rest;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -12,7 +13,6 @@ import io.kintsugi.rest.RestAccessRule.PermissionRequired;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;

@@ -1,8 +1,17 @@
 package io.kintsugi.rest;
 
-import static io.kintsugi.web.authorization.ConditionValues.optional;
+import static io.kintsugi.authorization.ConditionValues.optional;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.authorization.AccessRequest;
+import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.BucketPolicy;
+import io.kintsugi.authorization.BucketPolicyParser;
+import io.kintsugi.authorization.ConditionKeys;
+import io.kintsugi.authorization.ConditionValues;
+import io.kintsugi.authorization.HttpConditionValues;
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -13,15 +22,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.RestRequest;
-import io.kintsugi.web.auth.AccessPolicy;
-import io.kintsugi.web.authorization.AccessRequest;
-import io.kintsugi.web.authorization.BucketAccessRules;
-import io.kintsugi.web.authorization.BucketPolicy;
-import io.kintsugi.web.authorization.BucketPolicyParser;
-import io.kintsugi.web.authorization.ConditionKeys;
-import io.kintsugi.web.authorization.ConditionValues;
-import io.kintsugi.web.authorization.HttpConditionValues;
-import io.kintsugi.web.authorization.S3Action;
 import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
 import java.util.Optional;

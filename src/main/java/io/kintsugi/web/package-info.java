@@ -1,4 +1,4 @@
-/// HTTP support shared by the gateways: listeners, access checks, request validation and errors.
+/// HTTP support shared by the gateways: listeners, authentication, limits and tracing.
 @NullMarked
 package io.kintsugi.web;
 

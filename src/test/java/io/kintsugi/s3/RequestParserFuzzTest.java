@@ -3,11 +3,11 @@ package io.kintsugi.s3;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.authorization.BucketPolicyFuzzTarget;
 import io.kintsugi.s3.form.FormFuzzTarget;
 import io.kintsugi.s3.handler.XmlFuzzTarget;
 import io.kintsugi.s3.http.AwsChunkedFuzzTarget;
 import io.kintsugi.testing.FuzzTarget;
-import io.kintsugi.web.authorization.BucketPolicyFuzzTarget;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Named;

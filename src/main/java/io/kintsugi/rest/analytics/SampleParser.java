@@ -9,7 +9,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.proto.AnalyticsProto.InsertRequest;
 import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
-import io.kintsugi.web.JsonBodyParser;
+import io.kintsugi.rest.json.JsonBodyParser;
 import io.vertx.core.buffer.Buffer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.analytics;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.ListWorkers;
@@ -8,11 +9,10 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerList;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.ResponseEnvelope;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -1,12 +1,12 @@
 package io.kintsugi.rest.events;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.kintsugi.web.auth.SameOriginPolicy;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;

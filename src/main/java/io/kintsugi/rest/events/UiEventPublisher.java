@@ -1,7 +1,7 @@
 package io.kintsugi.rest.events;
 
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.web.ResponseEnvelope;
+import io.kintsugi.rest.json.ResponseEnvelope;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.HashMap;

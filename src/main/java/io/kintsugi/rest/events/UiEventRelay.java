@@ -23,7 +23,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.core.bus.Topic;
-import io.kintsugi.web.AlertJson;
+import io.kintsugi.rest.support.AlertJson;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.function.Function;

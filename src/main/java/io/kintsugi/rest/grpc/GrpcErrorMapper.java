@@ -1,6 +1,6 @@
 package io.kintsugi.rest.grpc;
 
-import io.kintsugi.web.ErrorResponse;
+import io.kintsugi.rest.json.ErrorResponse;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.server.GrpcServerResponse;
 import java.util.Base64;

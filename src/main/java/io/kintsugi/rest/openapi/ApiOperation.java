@@ -1,7 +1,7 @@
 package io.kintsugi.rest.openapi;
 
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.web.ValidationErrors;
+import io.kintsugi.rest.json.ValidationErrors;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

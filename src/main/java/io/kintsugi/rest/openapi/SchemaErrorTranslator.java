@@ -1,6 +1,6 @@
 package io.kintsugi.rest.openapi;
 
-import io.kintsugi.web.JsonBodyParser;
+import io.kintsugi.rest.json.JsonBodyParser;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.json.schema.OutputUnit;

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
@@ -32,12 +33,11 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.ComponentHealth;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.ResponseEnvelope;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

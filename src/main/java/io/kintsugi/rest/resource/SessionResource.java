@@ -2,12 +2,12 @@ package io.kintsugi.rest.resource;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.auth.AccessPolicy;
 import io.kintsugi.web.auth.SameOriginPolicy;
 import io.kintsugi.web.auth.SessionCookie;
 import io.kintsugi.web.auth.TokenAuthenticator;

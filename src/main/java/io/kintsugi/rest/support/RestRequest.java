@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.rest.json.JsonBodyParser;
+import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.openapi.ApiOperation;
-import io.kintsugi.web.JsonBodyParser;
-import io.kintsugi.web.JsonFieldReader;
 import io.vertx.core.MultiMap;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;

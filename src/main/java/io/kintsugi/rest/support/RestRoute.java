@@ -1,7 +1,7 @@
 package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.BackupContract;
-import io.kintsugi.web.JsonBodyParser;
+import io.kintsugi.rest.json.JsonBodyParser;
 import io.vertx.core.Future;
 import java.util.function.Function;
 

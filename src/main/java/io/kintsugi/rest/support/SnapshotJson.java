@@ -1,7 +1,7 @@
 package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.NodeSnapshot;
-import io.kintsugi.web.ResponseEnvelope;
+import io.kintsugi.rest.json.ResponseEnvelope;
 import io.vertx.core.json.JsonObject;
 import java.util.TreeMap;
 

@@ -1,9 +1,9 @@
 package io.kintsugi.s3.auth;
 
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.web.authorization.S3Action;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

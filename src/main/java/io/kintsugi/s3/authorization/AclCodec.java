@@ -1,5 +1,8 @@
 package io.kintsugi.s3.authorization;
 
+import io.kintsugi.authorization.AccessControlList;
+import io.kintsugi.authorization.AccessControlList.AclPermission;
+import io.kintsugi.authorization.AccessControlList.Entry;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -7,9 +10,6 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.authorization.AccessControlList;
-import io.kintsugi.web.authorization.AccessControlList.AclPermission;
-import io.kintsugi.web.authorization.AccessControlList.Entry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -1,12 +1,12 @@
 package io.kintsugi.s3.authorization;
 
+import io.kintsugi.authorization.AccessControlList;
+import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.PublicAccessBlock;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
-import io.kintsugi.web.authorization.AccessControlList;
-import io.kintsugi.web.authorization.BucketAccessRules;
-import io.kintsugi.web.authorization.PublicAccessBlock;
 import io.vertx.core.Future;
 import java.util.TreeSet;
 

@@ -2,6 +2,11 @@ package io.kintsugi.s3.authorization;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.authorization.AccessDecision;
+import io.kintsugi.authorization.AccessRequest;
+import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.HttpConditionValues;
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.CopySource;
@@ -9,11 +14,6 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
-import io.kintsugi.web.authorization.AccessDecision;
-import io.kintsugi.web.authorization.AccessRequest;
-import io.kintsugi.web.authorization.BucketAccessRules;
-import io.kintsugi.web.authorization.HttpConditionValues;
-import io.kintsugi.web.authorization.S3Action;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 

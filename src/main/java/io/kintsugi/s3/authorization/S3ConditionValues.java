@@ -1,16 +1,16 @@
 package io.kintsugi.s3.authorization;
 
-import static io.kintsugi.web.authorization.ConditionValues.optional;
+import static io.kintsugi.authorization.ConditionValues.optional;
 
+import io.kintsugi.authorization.ConditionKeys;
+import io.kintsugi.authorization.ConditionValues;
+import io.kintsugi.authorization.HttpConditionValues;
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
-import io.kintsugi.web.authorization.ConditionKeys;
-import io.kintsugi.web.authorization.ConditionValues;
-import io.kintsugi.web.authorization.HttpConditionValues;
-import io.kintsugi.web.authorization.S3Action;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -2,6 +2,13 @@ package io.kintsugi.s3.handler;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.authorization.AccessControlList;
+import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.BucketAcl;
+import io.kintsugi.authorization.BucketPolicy;
+import io.kintsugi.authorization.BucketPolicyParser;
+import io.kintsugi.authorization.ObjectOwnership;
+import io.kintsugi.authorization.PublicAccessBlock;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.authorization.AclCodec;
@@ -14,13 +21,6 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.authorization.AccessControlList;
-import io.kintsugi.web.authorization.BucketAccessRules;
-import io.kintsugi.web.authorization.BucketAcl;
-import io.kintsugi.web.authorization.BucketPolicy;
-import io.kintsugi.web.authorization.BucketPolicyParser;
-import io.kintsugi.web.authorization.ObjectOwnership;
-import io.kintsugi.web.authorization.PublicAccessBlock;
 import io.vertx.core.Future;
 import java.util.EnumMap;
 import java.util.EnumSet;

@@ -1,5 +1,7 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.authorization.AccessControlList;
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -21,8 +23,6 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.auth.AccessPolicy;
-import io.kintsugi.web.authorization.AccessControlList;
 import io.vertx.core.Future;
 import java.util.EnumMap;
 import java.util.Map;

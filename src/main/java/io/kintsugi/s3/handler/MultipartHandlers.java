@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
@@ -22,7 +23,6 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.authorization.BucketAccessRules;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.TreeSet;

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
@@ -12,7 +13,6 @@ import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.web.authorization.AccessControlList;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.Map;

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -11,7 +12,6 @@ import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.ObjectLockFormat;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.web.authorization.S3Action;
 import java.time.Instant;
 
 /// Adds the response headers that report a version's tags, Object Lock state and expiry.

@@ -1,9 +1,9 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.Pure;
-import io.kintsugi.web.authorization.BucketAccessRules;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;

@@ -2,6 +2,7 @@ package io.kintsugi.web.auth;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;

@@ -1,4 +1,4 @@
-/// Authentication, authorization, rate limits and auditing, shared by all gateways.
+/// Authentication, rate limits and auditing, shared by all gateways.
 @NullMarked
 package io.kintsugi.web.auth;
 

@@ -3,6 +3,7 @@ package io.kintsugi.s3.handler;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.s3.authorization.AclCodec;
 import io.kintsugi.s3.cors.CorsConfiguration;
 import io.kintsugi.s3.protocol.LifecycleXml;
@@ -12,7 +13,6 @@ import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.testing.FuzzTarget;
-import io.kintsugi.web.authorization.BucketAccessRules;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;

@@ -1,0 +1,70 @@
+package io.kintsugi.authorization;
+
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+
+/// Makes every authorization decision, for all protocols. Whatever is not allowed here is denied.
+@Pure
+public final class AccessPolicy {
+  private AccessPolicy() {}
+
+  public static boolean allows(Principal principal, Permission permission) {
+    return principal.permissions().contains(permission)
+        || principal.permissions().contains(Permission.ADMIN);
+  }
+
+  /// Decides by name, so the result does not reveal whether the bucket exists.
+  public static boolean allows(Principal principal, GrantLevel level, String bucket) {
+    return allows(principal, Permission.ADMIN)
+        || isGranted(principal, level, bucket)
+        || isGrantedByPrefix(principal, level, bucket);
+  }
+
+  /// A name that ends in `*` covers every bucket that starts with the text before it.
+  private static boolean isGrantedByPrefix(Principal principal, GrantLevel level, String bucket) {
+    for (var grant : principal.grants().entrySet()) {
+      var name = grant.getKey();
+      if (name.endsWith("*")
+          && bucket.regionMatches(0, name, 0, name.length() - 1)
+          && grant.getValue().includes(level)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean isGranted(Principal principal, GrantLevel level, String name) {
+    var granted = principal.grants().get(name);
+    return granted != null && granted.includes(level);
+  }
+
+  /// Throws FORBIDDEN unless the principal has the permission.
+  public static void require(Principal principal, Permission permission) {
+    if (!allows(principal, permission)) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "This call requires the permission " + permission.label(),
+          "required_permission",
+          permission.label());
+    }
+  }
+
+  /// Throws FORBIDDEN unless the principal has at least this level in the bucket.
+  public static void require(Principal principal, GrantLevel level, String bucket) {
+    if (!allows(principal, level, bucket)) {
+      throw denied(level, bucket);
+    }
+  }
+
+  public static KintsugiException denied(GrantLevel level, String bucket) {
+    return KintsugiException.of(
+        FailureCode.FORBIDDEN,
+        "This call requires " + level.label() + " access to " + bucket,
+        "required_grant",
+        level.label());
+  }
+}

@@ -1,0 +1,216 @@
+package io.kintsugi.authorization;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.authorization.AccessControlList.AclPermission;
+import io.kintsugi.authorization.PolicyStatement.Match;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.model.VersionAttributes;
+import io.kintsugi.core.Pure;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The access configuration of one bucket or tree, and the authorization decision.
+///
+/// A Deny statement in the policy wins. Otherwise a request is allowed by a grant of its
+/// credential, by an Allow statement or by an ACL, and denied if none applies.
+///
+/// Owning a bucket or an object allows nothing. Rights are granted to credentials, and a user's
+/// read-only key would otherwise control everything that the user's other keys have created.
+@Pure
+public final class BucketAccessRules {
+  /// The rules of a bucket without configuration, where only grants allow access.
+  public static final BucketAccessRules DEFAULT = of(null, null, null, null);
+
+  private final BucketAcl bucketAcl;
+  private final BucketPolicy policy;
+  private final ObjectOwnership ownership;
+  private final PublicAccessBlock block;
+
+  private BucketAccessRules(
+      BucketAcl bucketAcl,
+      BucketPolicy policy,
+      ObjectOwnership ownership,
+      PublicAccessBlock block) {
+    this.bucketAcl = bucketAcl;
+    this.policy = policy;
+    this.ownership = ownership;
+    this.block = block;
+  }
+
+  /// Uses the default for each part that is null.
+  public static BucketAccessRules of(
+      @Nullable BucketAcl bucketAcl,
+      @Nullable BucketPolicy policy,
+      @Nullable ObjectOwnership ownership,
+      @Nullable PublicAccessBlock block) {
+    return new BucketAccessRules(
+        requireNonNullElse(bucketAcl, BucketAcl.DEFAULT),
+        requireNonNullElse(policy, BucketPolicy.EMPTY),
+        requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
+        requireNonNullElse(block, PublicAccessBlock.NONE));
+  }
+
+  public String owner() {
+    return bucketAcl.owner();
+  }
+
+  public ObjectOwnership ownership() {
+    return ownership;
+  }
+
+  public boolean hasPolicy() {
+    return !policy.equals(BucketPolicy.EMPTY);
+  }
+
+  public boolean blocks(PublicAccessBlock.Flag flag) {
+    return block.has(flag);
+  }
+
+  public boolean aclsEnabled() {
+    return ownership != ObjectOwnership.BUCKET_OWNER_ENFORCED;
+  }
+
+  public boolean isPublic() {
+    return policy.isPublic() || acl().isPublic();
+  }
+
+  public AccessControlList acl() {
+    return aclsEnabled() ? bucketAcl.acl() : AccessControlList.ownerOnly(owner());
+  }
+
+  /// Returns the owner of an object.
+  ///
+  /// @param storedOwner the object's owner attribute, which is absent for the bucket's owner
+  public String objectOwner(@Nullable String storedOwner) {
+    return storedOwner == null || !aclsEnabled() ? owner() : storedOwner;
+  }
+
+  public String ownerOf(Map<String, String> attributes) {
+    return objectOwner(attributes.get(VersionAttributes.OWNER));
+  }
+
+  public AccessControlList aclOf(Map<String, String> attributes) {
+    var stored = attributes.get(VersionAttributes.ACL);
+    return stored == null || !aclsEnabled()
+        ? AccessControlList.ownerOnly(ownerOf(attributes))
+        : AccessControlList.decode(stored);
+  }
+
+  /// Decides whether a request is allowed.
+  ///
+  /// @param attributes those of the object version, or null if it has not been looked up
+  public AccessDecision decide(AccessRequest request, @Nullable Map<String, String> attributes) {
+    var principal = request.principal();
+    boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
+    if (granted && (!hasPolicy() || managesPolicy(request.action()))) {
+      return AccessDecision.ALLOWED_BY_GRANT;
+    }
+    var tags = attributes == null ? null : tagsOf(attributes);
+    var denied = policy.denies(request, tags);
+    if (denied != Match.NO) {
+      return denied == Match.YES
+          ? AccessDecision.DENIED_BY_POLICY
+          : AccessDecision.DEPENDS_ON_OBJECT;
+    }
+    if (granted) {
+      return AccessDecision.ALLOWED_BY_GRANT;
+    }
+    var allowed = isRestricted(request) ? Match.NO : policy.allows(request, tags);
+    if (allowed == Match.YES) {
+      return AccessDecision.ALLOWED_BY_POLICY;
+    }
+    var byAcl = decideByAcl(request, attributes);
+    return allowed == Match.UNKNOWN && !byAcl.isAllowed()
+        ? AccessDecision.DEPENDS_ON_OBJECT
+        : byAcl;
+  }
+
+  /// Returns whether the request's action could be allowed for some key of the bucket.
+  public boolean mayAllowForSomeKey(AccessRequest request) {
+    return AccessPolicy.allows(request.principal(), request.action().level(), request.bucket())
+        || (!isRestricted(request) && policy.mayAllow(request.user(), request.action()))
+        || decideByAcl(request, null).isAllowed();
+  }
+
+  /// No policy can take these actions from a credential with the owner grant.
+  private static boolean managesPolicy(S3Action action) {
+    return action == S3Action.GET_BUCKET_POLICY
+        || action == S3Action.PUT_BUCKET_POLICY
+        || action == S3Action.DELETE_BUCKET_POLICY;
+  }
+
+  private boolean isRestricted(AccessRequest request) {
+    return policy.isPublic()
+        && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        && !hasGrant(request);
+  }
+
+  private static boolean hasGrant(AccessRequest request) {
+    return AccessPolicy.allows(request.principal(), GrantLevel.READ, request.bucket());
+  }
+
+  private AccessDecision decideByAcl(
+      AccessRequest request, @Nullable Map<String, String> attributes) {
+    var required = requiredPermission(request.action());
+    if (required == null || !aclsEnabled()) {
+      return AccessDecision.DENIED_BY_DEFAULT;
+    }
+    boolean permitted;
+    if (request.action().scope() == S3Action.Scope.BUCKET || required == AclPermission.WRITE) {
+      permitted = permits(acl(), owner(), request, required);
+    } else if (attributes == null) {
+      return AccessDecision.DEPENDS_ON_OBJECT;
+    } else {
+      permitted = permits(aclOf(attributes), ownerOf(attributes), request, required);
+    }
+    return permitted ? AccessDecision.ALLOWED_BY_ACL : AccessDecision.DENIED_BY_DEFAULT;
+  }
+
+  /// WRITE always refers to the bucket's ACL.
+  private static @Nullable AclPermission requiredPermission(S3Action action) {
+    return switch (action) {
+      case LIST_BUCKET, LIST_BUCKET_VERSIONS, LIST_BUCKET_UPLOADS, GET_OBJECT, GET_OBJECT_VERSION ->
+          AclPermission.READ;
+      case PUT_OBJECT, DELETE_OBJECT, ABORT_MULTIPART_UPLOAD, LIST_MULTIPART_UPLOAD_PARTS ->
+          AclPermission.WRITE;
+      case GET_BUCKET_ACL, GET_OBJECT_ACL, GET_OBJECT_VERSION_ACL -> AclPermission.READ_ACP;
+      case PUT_BUCKET_ACL, PUT_OBJECT_ACL, PUT_OBJECT_VERSION_ACL -> AclPermission.WRITE_ACP;
+      default -> null;
+    };
+  }
+
+  private boolean permits(
+      AccessControlList acl, String resourceOwner, AccessRequest request, AclPermission required) {
+    return acl.entries().stream()
+        .anyMatch(
+            entry -> entry.includes(required) && applies(entry.grantee(), resourceOwner, request));
+  }
+
+  /// An entry for a user does not extend a grant for the bucket, and an owner's entry is only a
+  /// record of ownership.
+  private boolean applies(String grantee, String resourceOwner, AccessRequest request) {
+    var principal = request.principal();
+    boolean publicApplies = !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
+    return switch (grantee) {
+      case AccessControlList.ALL_USERS -> publicApplies;
+      case AccessControlList.AUTHENTICATED_USERS -> publicApplies && !principal.isAnonymous();
+      default ->
+          grantee.equals(request.user())
+              && !grantee.equals(resourceOwner)
+              && !grantee.equals(owner())
+              && !hasGrant(request);
+    };
+  }
+
+  private static Map<String, String> tagsOf(Map<String, String> attributes) {
+    var tags = new HashMap<String, String>();
+    attributes.forEach((name, value) -> {
+      if (name.startsWith(VersionAttributes.TAG_PREFIX)) {
+        tags.put(name.substring(VersionAttributes.TAG_PREFIX.length()), value);
+      }
+    });
+    return tags;
+  }
+}

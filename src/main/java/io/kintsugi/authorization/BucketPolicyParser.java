@@ -1,0 +1,223 @@
+package io.kintsugi.authorization;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/// Validates and compiles the JSON of a bucket policy.
+///
+/// Whatever is not understood is refused, because an ignored element could allow more than its
+/// author intended. Stored policies are parsed again when they are loaded, so validation must never
+/// become stricter without a migration.
+public final class BucketPolicyParser {
+  private static final String VERSION = "2012-10-17";
+  private static final String VERSION_WITHOUT_VARIABLES = "2008-10-17";
+  private static final String RESOURCE_PREFIX = "arn:aws:s3:::";
+  private static final String NAME = "([a-z0-9][a-z0-9._@-]{0,63})";
+  private static final Pattern PRINCIPAL =
+      Pattern.compile(
+          "%s|arn:aws:iam::[\\w-]*:user/%s|arn:aws:iam::%s:root".formatted(NAME, NAME, NAME));
+
+  /// Actions of S3 that no request here needs. They are accepted so that policies can be copied.
+  private static final Pattern OTHER_ACTIONS =
+      Pattern.compile(
+          "s3:(ListAllMyBuckets|HeadBucket|Listen(Bucket)?Notification|RestoreObject"
+              + "|DeleteBucketWebsite|PutBucket(Website|Logging|Notification|RequestPayment)"
+              + "|Put(Accelerate|Replication)Configuration|Replicate(Object|Delete|Tags)"
+              + "|(Get|Put)(Analytics|Inventory|Metrics|IntelligentTiering)Configuration"
+              + "|GetObject(Version)?(Attributes|Torrent)|GetObjectVersionForReplication"
+              + "|ObjectOwnerOverrideToBucketOwner)",
+          Pattern.CASE_INSENSITIVE);
+
+  private static final JsonMapper JSON =
+      JsonMapper.builder()
+          .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+          .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+          .build();
+
+  private final String bucket;
+  private final boolean variables;
+
+  private BucketPolicyParser(String bucket, boolean variables) {
+    this.bucket = bucket;
+    this.variables = variables;
+  }
+
+  /// Throws [IllegalArgumentException], with a message for the client, if the policy is invalid.
+  public static BucketPolicy parse(String bucket, String text) {
+    JsonNode root;
+    try {
+      root = JSON.readTree(text);
+    } catch (JsonProcessingException e) {
+      throw new IllegalArgumentException("The policy is not valid JSON or repeats a field", e);
+    }
+    requireObject(root, "The policy", "Version", "Id", "Statement");
+    var version = root.has("Version") ? root.get("Version").asText() : VERSION_WITHOUT_VARIABLES;
+    require(
+        version.equals(VERSION) || version.equals(VERSION_WITHOUT_VARIABLES),
+        "The Version must be " + VERSION);
+    var parser = new BucketPolicyParser(bucket, version.equals(VERSION));
+    return new BucketPolicy(
+        elements(root.path("Statement"), "Statement").stream()
+            .map(parser::parseStatement)
+            .toList());
+  }
+
+  private PolicyStatement parseStatement(JsonNode node) {
+    requireObject(
+        node,
+        "A statement",
+        "Sid",
+        "Effect",
+        "Principal",
+        "NotPrincipal",
+        "Action",
+        "NotAction",
+        "Resource",
+        "NotResource",
+        "Condition");
+    var effect = node.path("Effect").asText();
+    require(effect.equals("Allow") || effect.equals("Deny"), "The Effect must be Allow or Deny");
+    boolean allow = effect.equals("Allow");
+    require(!allow || !node.has("NotPrincipal"), "NotPrincipal requires the Effect Deny");
+    var named = parseActions(strings(either(node, "Action"), "Action"));
+    var actions = node.has("NotAction") ? EnumSet.complementOf(named) : named;
+    var resources = strings(either(node, "Resource"), "Resource");
+    var patterns = resources.stream().map(this::parseResource).toList();
+    require(
+        node.has("NotResource") || actions.isEmpty() || anyApplies(actions, resources),
+        "Action does not apply to any resource(s) in statement");
+    var conditions =
+        node.has("Condition") ? parseConditions(node.get("Condition")) : List.<PolicyCondition>of();
+    require(
+        conditions.stream().noneMatch(PolicyCondition::usesExistingTag)
+            || actions.stream().anyMatch(S3Action::seesExistingTags),
+        "s3:ExistingObjectTag does not apply to any action in the statement");
+    return new PolicyStatement(
+        allow,
+        parsePrincipals(either(node, "Principal")),
+        node.has("NotPrincipal"),
+        actions,
+        patterns,
+        node.has("NotResource"),
+        conditions);
+  }
+
+  private static Set<String> parsePrincipals(JsonNode node) {
+    if (PolicyStatement.EVERYONE.equals(node.textValue())) {
+      return Set.of(PolicyStatement.EVERYONE);
+    }
+    requireObject(node, "The Principal", "AWS", "CanonicalUser");
+    var users = new HashSet<String>();
+    for (var values : node) {
+      strings(values, "Principal").forEach(value -> users.add(parsePrincipal(value)));
+    }
+    require(!users.isEmpty(), "The Principal must not be empty");
+    return users;
+  }
+
+  private static String parsePrincipal(String text) {
+    if (text.equals(PolicyStatement.EVERYONE)) {
+      return text;
+    }
+    var matcher = PRINCIPAL.matcher(text);
+    require(matcher.matches(), "Invalid principal in policy: " + text);
+    return matcher.group(matcher.group(1) != null ? 1 : matcher.group(2) != null ? 2 : 3);
+  }
+
+  private static EnumSet<S3Action> parseActions(List<String> names) {
+    var actions = EnumSet.noneOf(S3Action.class);
+    for (var name : names) {
+      var pattern = WildcardPattern.compile(name.toLowerCase(Locale.ROOT), true, false);
+      var matching =
+          Stream.of(S3Action.values())
+              .filter(action -> pattern.matches(action.policyName().toLowerCase(Locale.ROOT), null))
+              .toList();
+      require(
+          !matching.isEmpty() || OTHER_ACTIONS.matcher(name).matches(),
+          "Policy has invalid action: " + name);
+      actions.addAll(matching);
+    }
+    return actions;
+  }
+
+  private WildcardPattern parseResource(String resource) {
+    var error = "Policy has invalid resource: " + resource;
+    require(resource.equals("*") || resource.startsWith(RESOURCE_PREFIX), error);
+    var path = resource.equals("*") ? resource : resource.substring(RESOURCE_PREFIX.length());
+    var bucketPattern = WildcardPattern.compile(path.split("/", 2)[0], true, false);
+    require(bucketPattern.matches(bucket, null), error);
+    return WildcardPattern.compile(path, true, variables);
+  }
+
+  private static boolean anyApplies(Set<S3Action> actions, List<String> resources) {
+    boolean namesBucket = resources.stream().anyMatch(resource -> !resource.contains("/"));
+    boolean namesObjects =
+        resources.stream().anyMatch(resource -> resource.contains("/") || resource.contains("*"));
+    return actions.stream()
+        .anyMatch(action -> action.scope() == S3Action.Scope.BUCKET ? namesBucket : namesObjects);
+  }
+
+  private List<PolicyCondition> parseConditions(JsonNode node) {
+    require(node.isObject(), "The Condition must be an object");
+    var conditions = new ArrayList<PolicyCondition>();
+    for (var operator : node.properties()) {
+      require(
+          operator.getValue().isObject() && !operator.getValue().isEmpty(),
+          "The condition " + operator.getKey() + " must map keys to values");
+      for (var key : operator.getValue().properties()) {
+        var values = strings(key.getValue(), key.getKey());
+        conditions.add(new PolicyCondition(operator.getKey(), key.getKey(), values, variables));
+      }
+    }
+    return conditions;
+  }
+
+  /// Returns the field `name` or its negated form.
+  private static JsonNode either(JsonNode statement, String name) {
+    require(
+        statement.has(name) != statement.has("Not" + name),
+        "A statement needs exactly one of " + name + " and Not" + name);
+    return statement.get(statement.has(name) ? name : "Not" + name);
+  }
+
+  /// Accepts a single value in place of a list.
+  private static List<JsonNode> elements(JsonNode node, String name) {
+    var elements = node.isArray() ? node.valueStream().toList() : List.of(node);
+    require(!node.isMissingNode() && !elements.isEmpty(), name + " must not be missing or empty");
+    return elements;
+  }
+
+  private static List<String> strings(JsonNode node, String name) {
+    var elements = elements(node, name);
+    require(
+        elements.stream().allMatch(element -> element.isValueNode() && !element.isNull()),
+        name + " must be a string or a list of strings");
+    return elements.stream().map(JsonNode::asText).toList();
+  }
+
+  private static void requireObject(JsonNode node, String what, String... fields) {
+    require(node.isObject(), what + " must be a JSON object");
+    for (var field : node.properties()) {
+      require(
+          List.of(fields).contains(field.getKey()),
+          what + " has the unsupported field " + field.getKey());
+    }
+  }
+
+  private static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalArgumentException(message);
+    }
+  }
+}

@@ -1,0 +1,21 @@
+package io.kintsugi.authorization;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Supplies the values that a request has for the [ConditionKeys]. They are computed on demand,
+/// because most policies use few of them.
+public interface ConditionValues {
+  /// Returns the values of a key, which are empty if the request has none.
+  List<String> get(String key);
+
+  /// Returns whether the key is checked in another step, such as the ACL of a multipart upload,
+  /// which is checked when the upload is created. A condition on it counts in the caller's favor.
+  default boolean isCheckedElsewhere(String key) {
+    return false;
+  }
+
+  static List<String> optional(@Nullable String value) {
+    return value == null ? List.of() : List.of(value);
+  }
+}

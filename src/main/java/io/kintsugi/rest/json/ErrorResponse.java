@@ -1,0 +1,174 @@
+package io.kintsugi.rest.json;
+
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/// A REST error response. It never exposes stack traces, bus addresses or the messages of
+/// unexpected exceptions.
+public record ErrorResponse(
+    int status,
+    RestErrorCode code,
+    String message,
+    JsonObject details,
+    Map<String, String> headers) {
+  private static final Pattern BUS_ADDRESS =
+      Pattern.compile("\\b\\w+\\.call\\.[a-z-]+\\.v\\d+(@[\\w.-]+)?");
+  private static final int PRECONDITION_FAILED = 412;
+  private static final Map<String, String> RETRY_SOON = Map.of("Retry-After", "1");
+
+  public ErrorResponse {
+    headers = Map.copyOf(headers);
+  }
+
+  public static ErrorResponse of(int status, RestErrorCode code, String message) {
+    return new ErrorResponse(status, code, message, new JsonObject(), Map.of());
+  }
+
+  public ErrorResponse withDetail(String detail, String value) {
+    return new ErrorResponse(status, code, message, details.copy().put(detail, value), headers);
+  }
+
+  public ErrorResponse withHeader(String name, String value) {
+    var merged = new TreeMap<>(headers);
+    merged.put(name, value);
+    return new ErrorResponse(status, code, message, details, merged);
+  }
+
+  /// Maps a failure to its HTTP status and public error code.
+  public static ErrorResponse of(KintsugiException failure) {
+    return switch (failure.code()) {
+      case INVALID_REQUEST ->
+          withFailureMessage(RestErrorCode.INVALID_REQUEST, failure, singleFieldDetails(failure));
+      case INVALID_RANGE ->
+          withFailureMessage(RestErrorCode.INVALID_REQUEST, failure, detailsOf(failure));
+      case VALIDATION_ERROR ->
+          withFailureMessage(RestErrorCode.VALIDATION_ERROR, failure, fieldListDetails(failure));
+      case AUTH_ERROR ->
+          withFailureMessage(RestErrorCode.AUTH_ERROR, failure, detailsOf(failure))
+              .withHeader("WWW-Authenticate", "Bearer");
+      case FORBIDDEN -> withFailureMessage(RestErrorCode.FORBIDDEN, failure, detailsOf(failure));
+      case NOT_FOUND -> withFailureMessage(RestErrorCode.NOT_FOUND, failure, detailsOf(failure));
+      case CONFLICT -> withFailureMessage(RestErrorCode.CONFLICT, failure, detailsOf(failure));
+      case PRECONDITION_FAILED ->
+          new ErrorResponse(
+              PRECONDITION_FAILED,
+              RestErrorCode.CONFLICT,
+              failure.text(),
+              detailsOf(failure),
+              Map.of());
+      case QUEUE_FULL -> retryable(RestErrorCode.QUEUE_FULL, failure, failure.text());
+      case RATE_LIMIT_EXCEEDED -> rateLimited(failure);
+      case CORRUPT -> withFailureMessage(RestErrorCode.CORRUPT, failure, detailsOf(failure));
+      case STORAGE_ERROR ->
+          withFailureMessage(RestErrorCode.STORAGE_ERROR, failure, detailsOf(failure));
+      case INTERNAL_ERROR ->
+          of(
+              RestErrorCode.INTERNAL_ERROR.status(),
+              RestErrorCode.INTERNAL_ERROR,
+              "Internal error. Search the server log for this request's X-Request-Id.");
+      case UNAVAILABLE -> unavailable(failure);
+      case TIMEOUT ->
+          retryable(
+              RestErrorCode.UNAVAILABLE,
+              failure,
+              "The request timed out and may or may not have been applied. Check before retrying.");
+      case CANCELLED -> retryable(RestErrorCode.UNAVAILABLE, failure, "The request was cancelled");
+    };
+  }
+
+  private static ErrorResponse withFailureMessage(
+      RestErrorCode code, KintsugiException failure, JsonObject details) {
+    return new ErrorResponse(code.status(), code, failure.text(), details, Map.of());
+  }
+
+  private static ErrorResponse retryable(
+      RestErrorCode code, KintsugiException failure, String message) {
+    return new ErrorResponse(code.status(), code, message, detailsOf(failure), RETRY_SOON);
+  }
+
+  /// Moves the waiting time from the details to the Retry-After header.
+  private static ErrorResponse rateLimited(KintsugiException failure) {
+    var response = retryable(RestErrorCode.RATE_LIMIT_EXCEEDED, failure, failure.text());
+    var limit = failure.detail("limit");
+    var retryAfter = failure.detail("retry_after");
+    if (limit == null || retryAfter == null) {
+      return response;
+    }
+    response.details().put("limit", Long.parseLong(limit)).remove("retry_after");
+    return response.withHeader("Retry-After", retryAfter);
+  }
+
+  private static ErrorResponse unavailable(KintsugiException failure) {
+    if (!failure.is(FailureReason.RAFT)) {
+      return retryable(RestErrorCode.UNAVAILABLE, failure, publicMessage(failure));
+    }
+    var response = retryable(RestErrorCode.RAFT_ERROR, failure, publicMessage(failure));
+    for (var name : List.of("term", "required_nodes", "available_nodes")) {
+      var number = failure.detail(name);
+      if (number != null) {
+        response.details().put(name, Long.parseLong(number));
+      }
+    }
+    return response;
+  }
+
+  /// Redacts bus addresses, which a message may quote from the failures that caused it.
+  private static String publicMessage(KintsugiException failure) {
+    return BUS_ADDRESS
+        .matcher(failure.text())
+        .replaceAll("an internal service (see /status/health)");
+  }
+
+  private static JsonObject detailsOf(KintsugiException failure) {
+    var details = new JsonObject();
+    new TreeMap<>(failure.details()).forEach(details::put);
+    return details;
+  }
+
+  /// Formats a single invalid field as `{field, error}`, and passes other details through.
+  private static JsonObject singleFieldDetails(KintsugiException failure) {
+    if (failure.details().size() == 1) {
+      var only = failure.details().entrySet().iterator().next();
+      if (failure.text().equals(only.getKey() + " " + only.getValue())) {
+        return field(only.getKey(), only.getValue());
+      }
+    }
+    return detailsOf(failure);
+  }
+
+  private static JsonObject fieldListDetails(KintsugiException failure) {
+    var fields = new JsonArray();
+    new TreeMap<>(failure.details()).forEach((name, error) -> fields.add(field(name, error)));
+    return new JsonObject().put("fields", fields);
+  }
+
+  private static JsonObject field(String name, String error) {
+    return new JsonObject().put("field", name).put("error", error);
+  }
+
+  public JsonObject toJson(Instant now) {
+    return new JsonObject()
+        .put("success", false)
+        .put("error", true)
+        .put("code", code.name())
+        .put("message", message)
+        .put("details", details)
+        .put("timestamp", ResponseEnvelope.time(now));
+  }
+
+  public static ErrorResponse of(Throwable cause) {
+    return of(KintsugiException.from(cause));
+  }
+
+  /// Returns whether the error indicates a bug.
+  public boolean isUnexpected() {
+    return code == RestErrorCode.INTERNAL_ERROR;
+  }
+}

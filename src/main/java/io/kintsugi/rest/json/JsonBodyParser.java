@@ -1,0 +1,97 @@
+package io.kintsugi.rest.json;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Parses a request body as a single JSON object, rejecting duplicate fields and trailing data.
+public final class JsonBodyParser {
+  public static final long MAX_BODY_BYTES = 1 << 20;
+
+  private static final int MAX_DEPTH = 32;
+  private static final int MAX_QUOTED_LENGTH = 64;
+  private static final JsonMapper MAPPER =
+      JsonMapper.builder(
+              JsonFactory.builder()
+                  .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                  .streamReadConstraints(
+                      StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
+                  .build())
+          .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+          .build();
+
+  private JsonBodyParser() {}
+
+  /// Treats an empty body as an empty object. Throws INVALID_REQUEST for malformed input.
+  public static JsonObject parse(Buffer body) {
+    if (body.length() == 0) {
+      return new JsonObject();
+    }
+    Object tree;
+    try {
+      tree = wrap(MAPPER.readValue(body.getBytes(), Object.class));
+    } catch (JsonProcessingException e) {
+      throw syntaxError(e);
+    } catch (IOException e) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON")
+          .withCause(e);
+    }
+    if (tree instanceof JsonObject object) {
+      return object;
+    }
+    throw KintsugiException.of(
+        FailureCode.INVALID_REQUEST, "The body must be a JSON object, not " + describe(tree));
+  }
+
+  /// Wraps a map or list in its Vert.x type.
+  private static @Nullable Object wrap(@Nullable Object value) {
+    return new JsonArray().add(value).getValue(0);
+  }
+
+  /// Describes a value of the wrong type for an error message.
+  public static String describe(@Nullable Object value) {
+    return value instanceof String ? "the text " + quote(value) : quote(value);
+  }
+
+  /// Renders a value for an error message, without the content of lists and objects.
+  public static String quote(@Nullable Object value) {
+    return switch (value) {
+      case String text when text.length() > MAX_QUOTED_LENGTH ->
+          "'" + text.substring(0, MAX_QUOTED_LENGTH) + "...'";
+      case String text -> "'" + text + "'";
+      case JsonArray _ -> "a list";
+      case JsonObject _ -> "an object";
+      case null, default -> String.valueOf(value);
+    };
+  }
+
+  private static KintsugiException syntaxError(JsonProcessingException e) {
+    // Strip the parser internals that Jackson appends in parentheses.
+    var message =
+        e.getOriginalMessage().replaceAll("(?s) \\((start marker|code |for Object|for root).*", "");
+    var location = e.getLocation();
+    if (location == null || location.getLineNr() < 1) {
+      return KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not JSON: " + message);
+    }
+    return new KintsugiException(
+        FailureCode.INVALID_REQUEST,
+        "The body is not JSON at line %d, column %d: %s"
+            .formatted(location.getLineNr(), location.getColumnNr(), message),
+        Map.of(
+            "line",
+            Integer.toString(location.getLineNr()),
+            "column",
+            Integer.toString(location.getColumnNr())));
+  }
+}

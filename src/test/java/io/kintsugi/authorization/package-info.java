@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.authorization;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.json;
+
+import org.jspecify.annotations.NullMarked;

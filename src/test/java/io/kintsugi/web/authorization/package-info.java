@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.web.authorization;
-
-import org.jspecify.annotations.NullMarked;
