@@ -1,7 +1,6 @@
 package io.kintsugi.alert;
 
 import io.kintsugi.alert.delivery.NotificationPlanner;
-import io.kintsugi.alert.delivery.NotificationPlanner.PlannedNotification;
 import io.kintsugi.alert.rule.Observations;
 import io.kintsugi.alert.rule.RuleEngine;
 import io.kintsugi.alert.store.AlertStore;
@@ -135,10 +134,7 @@ final class AlertEvaluator {
                         channel.settings(),
                         notified.result().getOrDefault(name, Map.of()),
                         channel.pending());
-                var reported = planned.stream().flatMap(entry -> entry.alerts().stream()).toList();
-                return db.outbox()
-                    .enqueue(planned.stream().map(PlannedNotification::notification).toList())
-                    .compose(_ -> db.outbox().markNotified(name, reported, now));
+                return db.outbox().enqueue(name, planned, now);
               });
         });
   }

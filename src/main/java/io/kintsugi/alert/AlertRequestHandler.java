@@ -2,9 +2,12 @@ package io.kintsugi.alert;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.alert.delivery.NotificationPlanner;
 import io.kintsugi.alert.rule.AlertBuilder;
+import io.kintsugi.alert.rule.AlertLabels;
 import io.kintsugi.alert.rule.FieldErrors;
 import io.kintsugi.alert.store.AlertStore;
+import io.kintsugi.alert.store.AlertStore.Repositories;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.AlertPage;
@@ -19,9 +22,11 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.function.UnaryOperator;
 
 /// Handles the alert and silence calls of [AlertContract].
@@ -120,9 +125,44 @@ final class AlertRequestHandler {
                         "Alert " + id + " has not fired yet. Create a silence to suppress it.");
                   }
                   var changed = transition.apply(new AlertBuilder(alert)).build();
-                  return db.alerts().save(List.of(changed)).map(changed);
+                  Future<Void> reported =
+                      alert.state() == changed.state()
+                          ? Future.succeededFuture()
+                          : reportBeforeResolution(db, alert);
+                  return reported.compose(_ -> db.alerts().save(List.of(changed))).map(changed);
                 }))
         .onSuccess(this::publish);
+  }
+
+  /// Queues the firing alert for the channels that have not heard of it. Evaluations report only
+  /// the resolutions of alerts that a channel knows, so this one would otherwise go unnoticed.
+  private Future<Void> reportBeforeResolution(Repositories db, Alert alert) {
+    var now = AlertIds.now(env);
+    var silences = db.silences().list(now);
+    var channels = db.channels().describe();
+    var notified = db.outbox().listNotifiedChannels(alert.id());
+    return Future.all(silences, channels, notified)
+        .compose(_ -> {
+          var silence = AlertLabels.findSilence(alert, silences.result(), now);
+          var current = new AlertBuilder(alert).suppress(silence, alert.inhibitedBy()).build();
+          var planner =
+              new NotificationPlanner(
+                  Map.of(),
+                  List.of(current),
+                  Duration.ZERO,
+                  now,
+                  () -> AlertIds.next(env.random()));
+          return SequentialFutures.forEach(
+              channels.result().stream()
+                  .filter(channel -> !notified.result().contains(channel.settings().name()))
+                  .toList(),
+              channel ->
+                  db.outbox()
+                      .enqueue(
+                          channel.settings().name(),
+                          planner.plan(channel.settings(), Map.of(), channel.pending()),
+                          now));
+        });
   }
 
   private void publish(Alert alert) {

@@ -121,6 +121,10 @@ class AlertVerticleIT {
   }
 
   private String deploy(String node) {
+    return deploy(node, Duration.ofMillis(40));
+  }
+
+  private String deploy(String node, Duration evaluationInterval) {
     var address =
         new PgConnectionConfig(
             "127.0.0.1",
@@ -133,7 +137,7 @@ class AlertVerticleIT {
             .put("node", node)
             .put("postgres", address.revealUri())
             .put("keyFile", directory.resolve("key").toString())
-            .put("evaluationMillis", 40);
+            .put("evaluationMillis", evaluationInterval.toMillis());
     return vertx
         .deployVerticle(new AlertVerticle(), new DeploymentOptions().setConfig(config))
         .await();
@@ -201,6 +205,50 @@ class AlertVerticleIT {
     webhook.awaitAccepted("firing: <b>Jam</b>", FIRING, "resolved: <b>Jam</b>");
     assertThatThrownBy(() -> client.request(AlertContract.GET_ALERT, new AlertId("nonsense")))
         .hasMessageContaining("No alert has the id");
+  }
+
+  @Test
+  void alertResolvedBeforeAnyEvaluationIsNotifiedOnceUnlessSuppressed() {
+    addChannel(
+        "'name':'other','type':'webhook','matchers':{'source':'task'},'url':'"
+            + webhook.url()
+            + "'");
+    vertx.undeploy(deployment).await();
+    deployment = deploy("node-1", Duration.ofHours(1));
+    var brief = client.request(AlertContract.CREATE_ALERT, manualAlert("Brief"));
+    var silenced = client.request(AlertContract.CREATE_ALERT, manualAlert("Silenced"));
+    client.request(
+        AlertContract.CREATE_SILENCE,
+        new CreateSilence(Map.of("alert_id", silenced.id()), null, 3_600_000, "known", "ann"));
+    for (var alert : List.of(brief, silenced, brief)) {
+      client.request(AlertContract.RESOLVE_ALERT, new AlertAction(alert.id(), "ann"));
+    }
+
+    vertx.undeploy(deployment).await();
+    deploy("node-1");
+    settle();
+    assertThat(webhook.accepted()).containsExactly("firing: Brief", "resolved: Brief");
+  }
+
+  @Test
+  void alertResolvedRightAfterItsSilenceEndedIsNotified() {
+    var silence =
+        client.request(
+            AlertContract.CREATE_SILENCE,
+            new CreateSilence(Map.of("origin", "disk-1"), null, 3_600_000, "swap", "ann"));
+    originUp = 0;
+    settle();
+    vertx.undeploy(deployment).await();
+    deployment = deploy("node-1", Duration.ofHours(1));
+    client.request(AlertContract.DELETE_SILENCE, new SilenceId(silence.id()));
+    var alert = alerts("'state':'firing'").getFirst();
+    client.request(AlertContract.RESOLVE_ALERT, new AlertAction(alert.id(), "ann"));
+
+    originUp = 1;
+    vertx.undeploy(deployment).await();
+    deploy("node-1");
+    settle();
+    assertThat(webhook.accepted()).containsExactly(FIRING, RESOLVED);
   }
 
   @Test

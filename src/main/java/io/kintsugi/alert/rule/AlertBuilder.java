@@ -132,7 +132,7 @@ public final class AlertBuilder {
     return this;
   }
 
-  AlertBuilder suppress(@Nullable String silence, @Nullable String inhibitingRule) {
+  public AlertBuilder suppress(@Nullable String silence, @Nullable String inhibitingRule) {
     silencedBy = silence;
     inhibitedBy = inhibitingRule;
     return this;

@@ -1,6 +1,7 @@
 package io.kintsugi.alert.store;
 
 import io.kintsugi.alert.delivery.Notification;
+import io.kintsugi.alert.delivery.NotificationPlanner.PlannedNotification;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertState;
 import io.vertx.core.Future;
@@ -53,6 +54,13 @@ public final class OutboxRepository {
 
   OutboxRepository(SqlClient client) {
     this.client = client;
+  }
+
+  /// Queues a channel's notifications and records that it knows their alerts.
+  public Future<Void> enqueue(String channel, List<PlannedNotification> planned, Instant now) {
+    var reported = planned.stream().flatMap(entry -> entry.alerts().stream()).toList();
+    return enqueue(planned.stream().map(PlannedNotification::notification).toList())
+        .compose(_ -> markNotified(channel, reported, now));
   }
 
   public Future<Void> enqueue(List<Notification> notifications) {
@@ -119,6 +127,15 @@ public final class OutboxRepository {
                     Collectors.groupingBy(
                         NotifiedRow::channel,
                         Collectors.toMap(NotifiedRow::alertId, NotifiedRow::notifiedAt))));
+  }
+
+  /// Returns the channels that were told that the alert is firing.
+  public Future<List<String>> listNotifiedChannels(String alertId) {
+    return AlertRows.query(
+        client,
+        "SELECT channel FROM notified_alert WHERE alert_id = #{id}",
+        Map.of("id", AlertRows.uuid(alertId)),
+        row -> row.getString("channel"));
   }
 
   /// Claims the next due notification of each enabled channel.
