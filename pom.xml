@@ -28,6 +28,7 @@
     <jmh.version>1.37</jmh.version>
     <release.format>tar.gz</release.format>
     <test.forks>3</test.forks>
+    <test.reports>maven</test.reports>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
     <jvm.flags>@bin/compiler.options --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
@@ -174,6 +175,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
         <configuration>
           <forkCount>${test.forks}</forkCount>
+          <reportsDirectory>${project.build.directory}/test-reports/${test.reports}</reportsDirectory>
           <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true</argLine>
           <includes><include>**/*Test.java</include><include>**/*Properties.java</include><include>**/*Simulation.java</include></includes>
         </configuration>
@@ -184,6 +186,8 @@
           <!-- Integration tests spend much of their time waiting for leases, timeouts and fsync. -->
           <forkCount>${it.forks}</forkCount>
           <excludedGroups>${it.excluded}</excludedGroups>
+          <reportsDirectory>${project.build.directory}/test-reports/${test.reports}</reportsDirectory>
+          <summaryFile>${project.build.directory}/test-reports/${test.reports}/failsafe-summary.xml</summaryFile>
           <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
         </configuration>

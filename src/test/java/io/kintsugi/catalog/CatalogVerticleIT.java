@@ -42,9 +42,11 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Tests buckets, sessions and commits against PostgreSQL (A7).
+@Tag("smoke")
 class CatalogVerticleIT {
   private static final WritePrecondition ABSENT = new WritePrecondition(null, "*");
   private static CatalogFixture catalog;

@@ -16,6 +16,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -142,6 +143,7 @@ class AlertsIT {
   }
 
   @Test
+  @Tag("smoke")
   void pulledDiskRaisesOneAlertThatNamesIt() throws Exception {
     cli("rules set OriginDown --for 0s --resolve-after 0s");
     var marker = disks.hostPath(1).resolve("kintsugi-origin.json");

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests a node's embedded analytics: its own history and user-defined metrics (A11, E1).
+@Tag("smoke")
 class AnalyticsHistoryIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
   private static final String SCANS = "scans_completed_total";

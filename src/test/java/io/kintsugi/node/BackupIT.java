@@ -29,6 +29,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Backs up a node with the CLI, deletes its database and recovers it (F11).
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class BackupIT {
   private static final byte[] CONTENT = NodeS3Client.randomBytes(1, 300_000);
 

@@ -108,6 +108,7 @@ class CatalogRecoveryIT {
   }
 
   @Test
+  @Tag("smoke")
   void rollsStaleDatabaseForward() throws Exception {
     try (var node = RunningNode.start(data)) {
       try (var store = new NodeS3Client(node.s3Url())) {

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -158,6 +159,7 @@ class ClusterIT {
   }
 
   @Test
+  @Tag("smoke")
   void killedNodeLosesNothingAndIsHealedAfterItsReturn() throws Exception {
     var victim = cluster.leaseHolder("journal");
     var survivors = cluster.nodesExcept(victim);

@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs a seeded sample by default. Use `-Dkintsugi.points=all` for every case, or a pattern such
 /// as `-Dkintsugi.points=HEAL_FILE@move`.
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
   private static final boolean ALL = !POINTS.equals("some");

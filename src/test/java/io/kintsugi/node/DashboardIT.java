@@ -23,6 +23,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -114,6 +115,7 @@ class DashboardIT {
 
   @Test
   @DisplayName("F7: a damaged shard appears and heals without a reload")
+  @Tag("smoke")
   void damagedShardAppearsAndHeals() throws Exception {
     admin("PUT", PHOTOS + "/content?key=bowl.jpg", "0123456789".repeat(50_000));
     admin("PUT", "/admin/policy/heal", "{\"auto_heal_enabled\": false}");
@@ -286,6 +288,7 @@ class DashboardIT {
   }
 
   @Test
+  @Tag("smoke")
   void everyPageLoadsWithoutErrors() {
     browser.takeConsoleErrors();
     Map.of(

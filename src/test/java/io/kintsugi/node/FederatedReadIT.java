@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,6 +30,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Reads a federated bucket backed by two directories and an SFTP server, through REST and S3 (B2).
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class FederatedReadIT {
   private static final String BUCKET = "family";
   private static final String TREE = "/api/v1/trees/" + BUCKET;

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,6 +21,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 /// Tests that overwritten, deleted, aborted and orphaned data, and nothing else, is deleted after
 /// the grace period, even across a crash (T12, E9).
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class GarbageCollectionIT {
   private static final String BUCKET = "kept";
   private static final int PART_BYTES = 5 << 20;

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -49,6 +50,7 @@ class KillIT {
   }
 
   @Test
+  @Tag("smoke")
   void acknowledgedWritesSurviveJvmAndPostgresKill() throws Exception {
     runRounds("jvm-and-postgres", RunningNode::killJvmAndPostgres);
   }

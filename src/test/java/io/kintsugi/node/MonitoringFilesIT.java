@@ -20,12 +20,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Checks the metrics of a running node, and the files in `deploy/monitoring` against them.
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class MonitoringFilesIT {
   private static final Path FILES = Path.of("deploy/monitoring").toAbsolutePath();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,6 +39,7 @@ class OfflineIT {
 
   @Test
   @DisplayName("test_serve_cached_offline")
+  @Tag("smoke")
   void servesCachedObjectsDuringOutage() throws Exception {
     try (var node = RunningNode.start(data, "--cache", "all")) {
       try (var store = new NodeS3Client(node.s3Url())) {

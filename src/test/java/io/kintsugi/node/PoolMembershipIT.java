@@ -10,6 +10,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// With `-Dkintsugi.long=true` it applies more load, also drains and replaces an origin, and
 /// rebalances about twenty shards. A rebalance rarely finishes while clients write.
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class PoolMembershipIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final Duration TIMEOUT = Duration.ofMinutes(3);

@@ -76,7 +76,8 @@ final class ReleaseInstallation {
   }
 
   private List<String> command(String... args) {
-    var command = new ArrayList<String>();
+    // A node cannot handle SIGHUP if it inherits it as ignored, as when the tests run under nohup.
+    var command = new ArrayList<>(List.of("env", "--default-signal=HUP"));
     if ("root".equals(System.getProperty("user.name"))) {
       command.addAll(AS_NOBODY);
     }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +25,7 @@ import software.amazon.awssdk.services.s3.model.LifecycleRule;
 
 /// Tests retention through the CLI, the REST API and S3 lifecycle configurations (A8, A13).
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class RetentionIT {
   private static final String POLICY = "/admin/policy/retention";
   private static final byte[] BODY = new byte[100];

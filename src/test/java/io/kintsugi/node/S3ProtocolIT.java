@@ -21,6 +21,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,6 +33,7 @@ import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 
 /// Tests checksums, conditions and request options on the wire against a real node (F6).
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class S3ProtocolIT {
   private static final String FIRST_PART = "a".repeat(5 << 20);
   private static final String MODE = "x-amz-checksum-mode: ENABLED";

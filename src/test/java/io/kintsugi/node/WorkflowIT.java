@@ -15,6 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// Runs the monitoring and repair workflow of requirement A12 verbatim, in a terminal, against a
 /// node on the default ports.
 @ExtendWith(NodeLogs.class)
+@Tag("smoke")
 class WorkflowIT {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern STEP =
