@@ -9,7 +9,6 @@ import io.kintsugi.origin.file.FileLister;
 import io.kintsugi.origin.file.FileRangeReader;
 import io.kintsugi.origin.file.FileWriteHandler;
 import io.kintsugi.origin.runtime.FileOrigin;
-import io.kintsugi.origin.runtime.TempFileSweeper;
 import io.kintsugi.origin.sync.FileSyncRequestHandler;
 import io.vertx.core.Future;
 import java.util.function.Consumer;

@@ -3,6 +3,7 @@ package io.kintsugi.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.heal.HealClaimRepository;
+import io.kintsugi.catalog.healqueue.HealClaimReleaser;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
@@ -46,7 +47,7 @@ class CatalogScalabilityIT {
               "text, float8, bool, bigint, bigint[]",
               "'a', 1, false, 4, '{}'");
       assertThat(claimed).as("rows read for a claim").isLessThan(50);
-      long closed = plans.rowsTouchedInOrder(HealClaimRepository.RELEASE_CLAIMS, "text[]", "'{a}'");
+      long closed = plans.rowsTouchedInOrder(HealClaimReleaser.RELEASE_CLAIMS, "text[]", "'{a}'");
       assertThat(closed).as("rows read when a write session ends").isLessThan(50);
     }
   }

@@ -38,7 +38,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.CredentialCipher;
-import io.kintsugi.origin.health.ShardOriginProbeResult;
+import io.kintsugi.origin.marker.ShardOriginProbeResult;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;

@@ -9,8 +9,8 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.catalog.object.VersioningMode;
 import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -103,7 +103,7 @@ public final class BucketRepository {
   private Future<Bucket> create(
       CreateBucket request, @Nullable ErasureLayout given, String bucketClass) {
     return db.inTransaction(tx ->
-        TreeRepository.requireNameUnused(tx, request.name())
+        requireNoTree(tx, request.name())
             .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
@@ -318,5 +318,24 @@ public final class BucketRepository {
       throw CatalogErrors.bucketNotFound("(invalid name)");
     }
     return name;
+  }
+
+  /// Serializes the creation of trees and buckets with the same name.
+  public static Future<?> lockName(SqlConnection tx, String name) {
+    return Database.run(tx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))", name);
+  }
+
+  /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
+  /// bucket.
+  private static Future<?> requireNoTree(SqlConnection tx, String name) {
+    return lockName(tx, name)
+        .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET, "Bucket " + name + " already exists");
+          }
+          return rows;
+        });
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.db.CatalogErrors;
+import io.kintsugi.catalog.object.VersioningMode;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.Pure;

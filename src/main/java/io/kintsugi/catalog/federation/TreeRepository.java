@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
+import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -41,9 +42,6 @@ public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
   private static final int DEFAULT_REPLICAS = 2;
 
-  /// Serializes the creation of trees and buckets with the same name.
-  private static final String LOCK_NAME = "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))";
-
   /// The JSON in the `definition` column.
   ///
   /// @param replicationFactor null in definitions that predate the setting
@@ -73,20 +71,6 @@ public final class TreeRepository {
     this.db = db;
   }
 
-  /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
-  /// bucket.
-  public static Future<?> requireNameUnused(SqlConnection tx, String name) {
-    return Database.run(tx, LOCK_NAME, name)
-        .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
-        .map(rows -> {
-          if (rows.size() > 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.BUCKET, "Bucket " + name + " already exists");
-          }
-          return rows;
-        });
-  }
-
   public Future<Tree> save(PutTree request) {
     var name = request.name();
     BucketValidator.requireName(name);
@@ -101,7 +85,7 @@ public final class TreeRepository {
     var json = JsonCodec.encodeToString(definition);
     SqlIds.requireStorableJson("definition", json);
     return db.inTransaction(tx ->
-        Database.run(tx, LOCK_NAME, name)
+        BucketRepository.lockName(tx, name)
             .compose(_ -> Database.run(tx, "SELECT FROM bucket WHERE name = $1", name))
             .compose(rows -> {
               if (rows.size() > 0) {

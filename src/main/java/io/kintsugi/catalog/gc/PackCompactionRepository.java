@@ -14,6 +14,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision;
+import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;

@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
@@ -28,19 +29,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Adds damage reports to the heal queue, merging them into one open task per segment.
 public final class DamageReportRepository {
-  /// Joins segment `s` to its bucket `b`, through its version or its upload.
-  public static final String JOIN_OWNERS =
-      " LEFT JOIN version v ON v.version_id = s.owner_id"
-          + " LEFT JOIN part p ON p.part_id = s.owner_id"
-          + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
-          + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
-
-  /// SQL condition: segment `c` is in a bucket with the Replicated strategy.
-  public static final String IN_REPLICATED_BUCKET =
-      "EXISTS (SELECT FROM segment s"
-          + JOIN_OWNERS
-          + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
-
   /// Locks segments in write id order, like all transactions, and blocks their deletion.
   private static final String LOCK_LIVE =
       "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
@@ -78,7 +66,7 @@ public final class DamageReportRepository {
           SELECT s.write_id, $8, $9, coalesce($10::int, p2.priority), $11, n.intact - s.k
             FROM damaged h JOIN segment s USING (write_id)
           """
-          + JOIN_OWNERS
+          + SegmentSql.JOIN_OWNERS
           + """
             JOIN heal_priority p2 ON p2.class = b.class
            CROSS JOIN LATERAL (
@@ -153,7 +141,7 @@ public final class DamageReportRepository {
 
   private static final String REMAP_TASKS =
       "UPDATE heal_task t SET priority = p2.priority FROM segment s"
-          + JOIN_OWNERS
+          + SegmentSql.JOIN_OWNERS
           + " JOIN heal_priority p2 ON p2.class = b.class"
           + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.requested"
           + " AND t.priority <> p2.priority";

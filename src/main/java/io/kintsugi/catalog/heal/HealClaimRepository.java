@@ -7,7 +7,9 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.healqueue.HealRequestCompleter;
 import io.kintsugi.catalog.object.SegmentRowMapper;
+import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
@@ -34,7 +36,6 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
-import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -103,7 +104,7 @@ public final class HealClaimRepository {
           + " b.strategy, coalesce(v.key, u.key) AS key, v.version_id, "
           + SegmentRowMapper.COLUMNS
           + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
-          + DamageReportRepository.JOIN_OWNERS
+          + SegmentSql.JOIN_OWNERS
           + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
 
@@ -130,7 +131,7 @@ public final class HealClaimRepository {
                 FROM heal_task) t
         JOIN segment s ON s.write_id = t.write_id
       """
-          + DamageReportRepository.JOIN_OWNERS
+          + SegmentSql.JOIN_OWNERS
           + " WHERE ($2::text IS NULL OR t.status = $2)";
 
   private static final String LIST_ACTIVE =
@@ -154,28 +155,6 @@ public final class HealClaimRepository {
              (SELECT completed FROM heal_count), (SELECT failed FROM heal_count)
         FROM (SELECT due, unrecoverable, owner IS NOT NULL AND lease_until >= now() AS claimed
                 FROM heal_task WHERE state = 'open') t
-      """;
-
-  /// Releases the claims of closed sessions without counting a failure. From the fourth abandoned
-  /// claim in a row the task backs off, since it may be crashing its workers.
-  ///
-  /// Only the head of the queue is searched, because closing a session blocks all commits and the
-  /// queue may have millions of tasks. Missed claims expire with their lease.
-  public static final String RELEASE_CLAIMS =
-      """
-      WITH first AS MATERIALIZED (
-        SELECT task_id, write_id, owner FROM heal_task WHERE completed IS NULL AND due <= now()
-         ORDER BY redundancy, priority DESC, created, task_id LIMIT 10000
-      )
-      UPDATE heal_task t
-         SET owner = NULL, lease_until = NULL,
-             due = now() + CASE WHEN t.attempt - t.completed_attempt < 4 THEN interval '0'
-                                ELSE interval '5 s' * least(2 ^ (t.attempt - t.completed_attempt - 4), 60) END
-        FROM (SELECT task_id FROM first WHERE owner = ANY($1::text[]) ORDER BY write_id) f,
-             LATERAL (SELECT h.task_id FROM heal_task h
-                       WHERE h.task_id = f.task_id AND h.state <> 'done'
-                         AND h.owner = ANY($1::text[]) FOR UPDATE) lost
-       WHERE t.task_id = lost.task_id
       """;
 
   private static final String RESET_BACKOFF =
@@ -264,17 +243,6 @@ public final class HealClaimRepository {
             request.onDemandOnly(),
             (long) Math.min(max, MAX_PACKED_CLAIMS))
         .map(SqlRows::longs);
-  }
-
-  /// Releases the claims of closed sessions. The attempt counter is retained to fence their late
-  /// requests.
-  public static Future<Void> releaseClaims(SqlClient client, RowSet<Row> closedSessions) {
-    var owners = SqlRows.strings(closedSessions);
-    if (owners.isEmpty()) {
-      return Future.succeededFuture();
-    }
-    Database.preferIndexOrder(client);
-    return Database.run(client, RELEASE_CLAIMS, (Object) owners.toArray(String[]::new)).mapEmpty();
   }
 
   public Future<HealBackoffReset> resetBackoff(ResetHealBackoff request) {

@@ -1,12 +1,13 @@
 package io.kintsugi.catalog.heal;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.healqueue.HealRequestCompleter;
 import io.kintsugi.catalog.object.ObjectRepository;
+import io.kintsugi.catalog.object.VersioningMode;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.model.HealMode;

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.healqueue.HealRequestCompleter;
 import io.kintsugi.contract.catalog.CatalogHealContract.CancelHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;

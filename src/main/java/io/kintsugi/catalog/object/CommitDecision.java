@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.object;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.common.encryption.EncryptionMetadata;

@@ -1,12 +1,10 @@
 package io.kintsugi.catalog.object;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.catalog.object.CommitBatcher.Outcome;
 import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
 import io.kintsugi.catalog.object.CommitDecision.Create;

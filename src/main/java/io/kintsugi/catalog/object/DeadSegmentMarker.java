@@ -2,7 +2,7 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.heal.HealRequestCompleter;
+import io.kintsugi.catalog.healqueue.HealRequestCompleter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;

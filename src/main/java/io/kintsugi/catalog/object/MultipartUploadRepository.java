@@ -6,7 +6,6 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
-import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;

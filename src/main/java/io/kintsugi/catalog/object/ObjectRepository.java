@@ -2,7 +2,6 @@ package io.kintsugi.catalog.object;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;

@@ -7,7 +7,6 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.Database;

@@ -7,7 +7,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.heal.HealClaimRepository;
+import io.kintsugi.catalog.healqueue.HealClaimReleaser;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
@@ -170,7 +170,7 @@ public final class WriteSessionRepository {
                           + " WHERE session_id = $1 RETURNING session_id",
                       request.sessionId())
                   .compose(closed ->
-                      HealClaimRepository.releaseClaims(tx, closed).map(SqlRows.strings(closed)))
+                      HealClaimReleaser.releaseClaims(tx, closed).map(SqlRows.strings(closed)))
                   .compose(closed -> logClosed(tx, List.of(closed)))
                   .map(_ -> new EmptyResponse());
             }))
@@ -185,8 +185,8 @@ public final class WriteSessionRepository {
                 + "SELECT session_id FROM write_session WHERE closed IS NULL"
                 + " AND lease_until < clock_timestamp() ORDER BY session_id"
                 + " FOR UPDATE SKIP LOCKED) RETURNING session_id")
-        .compose(closed ->
-            HealClaimRepository.releaseClaims(client, closed).map(SqlRows.strings(closed)));
+        .compose(
+            closed -> HealClaimReleaser.releaseClaims(client, closed).map(SqlRows.strings(closed)));
   }
 
   public static Future<?> closeAndLogExpired(SqlConnection tx) {
@@ -225,7 +225,7 @@ public final class WriteSessionRepository {
         : Database.run(
                 client, CLOSE_PREVIOUS_INSTANCES, request.holder(), request.processInstanceId())
             .compose(closed ->
-                HealClaimRepository.releaseClaims(client, closed).map(SqlRows.strings(closed)));
+                HealClaimReleaser.releaseClaims(client, closed).map(SqlRows.strings(closed)));
   }
 
   public static KintsugiException sessionClosed(String sessionId) {

@@ -9,7 +9,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.heal.DamageReportRepository;
+import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
@@ -44,7 +44,7 @@ public final class DrainRepository {
 
   /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
   /// has an undamaged copy.
-  static final String IS_SOLE_COPY =
+  public static final String IS_SOLE_COPY =
       "l.origin_id = ANY($1::text[]) AND s.live AND "
           + OriginOutageRepository.IS_VALID_LOCATION
           + """
@@ -89,7 +89,7 @@ public final class DrainRepository {
 
   /// SQL expression: how many more shards of segment `c` the placement group of `s` may take, apart
   /// from those being moved; null if there is no limit.
-  static final String GROUP_HEADROOM =
+  public static final String GROUP_HEADROOM =
       """
       CASE WHEN s.group_name IS NOT NULL AND c.m > 0 THEN greatest(0, c.m - (
         SELECT count(DISTINCT x.shard_index) FROM location x JOIN target y USING (origin_id)
@@ -112,7 +112,7 @@ public final class DrainRepository {
 
   /// SQL condition: segment `c` is in a Replicated bucket and has at least `$7` usable replicas
   /// elsewhere.
-  static final String HAS_ENOUGH_REPLICAS =
+  public static final String HAS_ENOUGH_REPLICAS =
       """
       c.k = 1 AND $7::int <= (
         SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
@@ -122,7 +122,7 @@ public final class DrainRepository {
                             WHERE a.origin_id = x.origin_id AND a.is_out)) AND\
       """
           + " "
-          + DamageReportRepository.IN_REPLICATED_BUCKET;
+          + SegmentSql.IN_REPLICATED_BUCKET;
 
   private static final String ENQUEUE =
       "WITH "
@@ -140,7 +140,7 @@ public final class DrainRepository {
           + " OR "
           + HAS_ENOUGH_REPLICAS
           + " ELSE NOT (c.k = 1 AND "
-          + DamageReportRepository.IN_REPLICATED_BUCKET
+          + SegmentSql.IN_REPLICATED_BUCKET
           + ") AND "
           + HAS_FREE_DOMAIN
           + " END"

@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.recovery;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
@@ -9,6 +8,7 @@ import io.kintsugi.catalog.object.ObjectLockDecision;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.catalog.object.VersioningMode;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;

@@ -4,7 +4,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.heal.DamageReportRepository;
+import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
@@ -104,7 +104,7 @@ public final class PackScanRepository {
           + IS_FIRST_OF_OBJECT
           + "), coalesce(sum(s.size_bytes) FILTER (WHERE l.shard_index = 0), 0)::bigint"
           + " FROM location l JOIN segment s USING (write_id)"
-          + DamageReportRepository.JOIN_OWNERS
+          + SegmentSql.JOIN_OWNERS
           + " WHERE s.live AND"
           + IN_PACKS
           + scopeCondition(3)
@@ -194,7 +194,7 @@ public final class PackScanRepository {
         .compose(allInScope -> {
           var sql =
               RECORDS
-                  + (allInScope ? JOIN_VERSION : DamageReportRepository.JOIN_OWNERS)
+                  + (allInScope ? JOIN_VERSION : SegmentSql.JOIN_OWNERS)
                   + WHERE_LIVE_IN_PACK
                   + (allInScope ? "" : scopeCondition(5))
                   + " ORDER BY l.at_offset, l.write_id, l.shard_index LIMIT $4";

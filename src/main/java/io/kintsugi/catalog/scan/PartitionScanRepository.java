@@ -6,8 +6,8 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.catalog.object.SegmentRowMapper;
+import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
 import io.kintsugi.contract.catalog.CatalogScanContract.Horizon;
@@ -81,7 +81,7 @@ public final class PartitionScanRepository {
           + SegmentRowMapper.COLUMNS;
 
   private static final String JOIN_LOCATIONS =
-      DamageReportRepository.JOIN_OWNERS
+      SegmentSql.JOIN_OWNERS
           + " JOIN location l ON l.write_id = s.write_id ORDER BY s.write_id, l.shard_index";
 
   private static final String SHARDS =

@@ -9,6 +9,7 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Objects;
@@ -59,7 +60,7 @@ final class DirectoryWriteHandler {
   /// Returns whether the directory is absent afterwards.
   private boolean removeIfEmpty(String path, boolean pruning) throws DriverException {
     try {
-      FileStat.requireDirectory(origin, path);
+      origin.requireDirectory(path);
       if (pruning && origin.hasDirectories() && hasOwnAttributes(path)) {
         return false;
       }

@@ -9,6 +9,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;

@@ -17,8 +17,9 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -116,7 +117,7 @@ public final class FileLister {
           var result = readPage(request, cached == null ? newWalker(request) : cached.walker());
           // If the required directory disappeared during the walk, its files must not appear
           // deleted.
-          FileStat.requireAvailableDirectory(origin, request.requiredDirectory());
+          origin.requireAvailableDirectory(request.requiredDirectory());
           return result;
         })
         .map(result -> {
@@ -144,7 +145,7 @@ public final class FileLister {
 
   private DirectoryWalker newWalker(ListFiles request) throws DriverException {
     var directory = request.directory();
-    FileStat.requireDirectory(origin, directory);
+    origin.requireDirectory(directory);
     var after = validPrefix(request.after());
     var prefix = directory.isEmpty() ? "" : directory + "/";
     return DirectoryWalker.skippingUnreadable(
@@ -226,7 +227,7 @@ public final class FileLister {
   }
 
   private FilePage listChildren(ListFiles request) throws DriverException {
-    FileStat.requireDirectory(origin, request.directory());
+    origin.requireDirectory(request.directory());
     var page = readDirectory(request.directory(), validPrefix(request.after()), request.max());
     var files = new ArrayList<ListedFile>();
     var unreadable = new ArrayList<UnreadablePath>();

@@ -10,6 +10,7 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,7 @@ public final class FileStat {
       throw new DriverException(new DriverError.NotFound(path));
     }
     if (origin.hasDirectories()) {
-      requireParentDirectories(origin.driver(), path);
+      origin.requireParentDirectories(path);
     }
     var entry = origin.driver().stat(path);
     if (entry.kind() == StorageDriver.Kind.OTHER) {
@@ -79,50 +80,12 @@ public final class FileStat {
     }
   }
 
-  private static void requireParentDirectories(StorageDriver driver, String path)
-      throws DriverException {
-    for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
-      if (driver.stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
-        throw new DriverException(new DriverError.NotFound(path));
-      }
-    }
-  }
-
-  /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
-  static void requireDirectory(FileOrigin origin, String directory) throws DriverException {
-    if (origin.hasDirectories() && !directory.isEmpty()) {
-      requireParentDirectories(origin.driver(), directory + "/");
-    }
-  }
-
-  /// Fails with UNAVAILABLE if the directory is missing, since its files may be on an unmounted
-  /// disk.
-  public static void requireAvailableDirectory(FileOrigin origin, String directory)
-      throws DriverException {
-    try {
-      requireDirectory(origin, directory);
-    } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)) {
-        throw e;
-      }
-      throw KintsugiException.of(
-              FailureCode.UNAVAILABLE,
-              "Origin "
-                  + origin.id()
-                  + " has no directory "
-                  + directory
-                  + ". Check that its disk is mounted.",
-              FailureReason.DIRECTORY_MISSING)
-          .withCause(e);
-    }
-  }
-
   /// Creates the parents of `path` below `requiredDirectory`. The caller must sync them before
   /// publishing. Fails with [DriverError.AlreadyExists] if a parent is a file or link.
   public static void createParentDirectories(
       FileOrigin origin, String requiredDirectory, String path, AttributeInheritance inheritance)
       throws DriverException {
-    requireDirectory(origin, requiredDirectory);
+    origin.requireDirectory(requiredDirectory);
     int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
     for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       if (!origin.hasDirectories()) {

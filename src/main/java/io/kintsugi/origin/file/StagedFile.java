@@ -12,6 +12,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -113,7 +114,7 @@ final class StagedFile {
       AttributeInheritance inheritance,
       List<String> created)
       throws DriverException {
-    FileStat.requireAvailableDirectory(origin, requiredDirectory);
+    origin.requireAvailableDirectory(requiredDirectory);
     var path = inheritance.path();
     int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
     for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {

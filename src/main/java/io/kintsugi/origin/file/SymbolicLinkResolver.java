@@ -4,6 +4,7 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import org.jspecify.annotations.Nullable;
 
 /// Resolves symbolic links to regular files, without leaving a directory.
@@ -30,7 +31,7 @@ final class SymbolicLinkResolver {
           || !(boundary.isEmpty() || current.startsWith(boundary + "/"))) {
         break;
       }
-      FileStat.requireDirectory(origin, UserFilePaths.parent(current));
+      origin.requireDirectory(UserFilePaths.parent(current));
       var entry = origin.driver().stat(current);
       if (entry.kind() == StorageDriver.Kind.FILE) {
         return entry;

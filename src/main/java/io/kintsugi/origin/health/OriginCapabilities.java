@@ -2,8 +2,8 @@ package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.origin.registry.OriginInitializer.Ownership;
-import io.kintsugi.origin.runtime.OriginIoExecutor;
+import io.kintsugi.origin.io.OriginIoExecutor;
+import io.kintsugi.origin.marker.OriginInitializer.Ownership;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -9,7 +9,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.origin.config.OriginConfig;
-import io.kintsugi.origin.runtime.OriginIoExecutor;
+import io.kintsugi.origin.io.OriginIoExecutor;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -161,7 +161,7 @@ public final class OriginHealthTracker {
   }
 
   /// Overrides the measured health. A null status clears the override.
-  void setOverride(@Nullable HealthStatus status, @Nullable Instant until) {
+  public void setOverride(@Nullable HealthStatus status, @Nullable Instant until) {
     monitor.setOverride(status, until, this::publishState);
   }
 

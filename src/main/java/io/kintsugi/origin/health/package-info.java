@@ -1,5 +1,4 @@
-/// Tracks the health of origins with probes, failure thresholds, circuit breakers and operator
-/// overrides.
+/// Tracks the health of origins with probes, failure thresholds and circuit breakers.
 @NullMarked
 package io.kintsugi.origin.health;
 

@@ -28,7 +28,7 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.kintsugi.origin.verify.PackVerifier;

@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Pure;
+import io.kintsugi.origin.health.FreeSpace;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -25,8 +26,6 @@ import org.jspecify.annotations.Nullable;
 public final class PlacementPolicy {
   /// The reserve of an origin without a definition.
   public static final long RESERVE_BYTES = OriginDefinition.DEFAULT_RESERVE_BYTES;
-
-  static final long RESERVE_INODES = 1024;
 
   private PlacementPolicy() {}
 
@@ -146,12 +145,6 @@ public final class PlacementPolicy {
     return chosen;
   }
 
-  /// Returns whether there are enough inodes and `bytes` of space, which must include the reserve.
-  public static boolean hasCapacity(long freeBytes, long freeInodes, long bytes) {
-    boolean hasInodes = freeInodes < 0 || freeInodes >= RESERVE_INODES;
-    return hasInodes && freeBytes >= bytes;
-  }
-
   private static Set<String> avoidedDomains(List<OriginState> origins, PlacementRequest request) {
     var domains = new HashSet<String>();
     for (var origin : origins) {
@@ -180,7 +173,7 @@ public final class PlacementPolicy {
       return Reason.DOMAIN_TAKEN;
     }
     // A full origin is also not writable, so check the more specific reason first.
-    if (!hasCapacity(
+    if (!FreeSpace.hasCapacity(
         origin.freeBytes(), origin.freeInodes(), reserveBytes + request.shardBytes())) {
       return Reason.NO_ROOM;
     }

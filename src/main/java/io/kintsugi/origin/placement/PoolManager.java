@@ -21,6 +21,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.origin.config.PoolConstraints;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.vertx.core.Future;

@@ -1,5 +1,4 @@
-/// Manages the lifecycle of origins: definitions, marker initialization, deployment, draining and
-/// removal.
+/// Manages the lifecycle of origins: definitions, deployment, draining and removal.
 @NullMarked
 package io.kintsugi.origin.registry;
 

@@ -6,6 +6,8 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.JournalFileName;
+import io.kintsugi.origin.io.DriverErrorMapper;
+import io.kintsugi.origin.io.IoTask;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import org.slf4j.Logger;

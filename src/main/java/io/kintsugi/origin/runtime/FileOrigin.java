@@ -18,12 +18,10 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.OriginConfig;
-import io.kintsugi.origin.file.DirectoryPager;
-import io.kintsugi.origin.file.FileStat;
-import io.kintsugi.origin.file.SyncedDirectoryCache;
-import io.kintsugi.origin.file.UserFilePaths;
 import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.io.DriverErrorMapper;
+import io.kintsugi.origin.io.IoTask;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -223,7 +221,7 @@ public final class FileOrigin extends AbstractOrigin {
   }
 
   /// Returns whether a file was written since the origin started.
-  boolean isWritten() {
+  public boolean isWritten() {
     return written;
   }
 
@@ -316,6 +314,44 @@ public final class FileOrigin extends AbstractOrigin {
     return confirmFailure(operation, cause, "");
   }
 
+  /// Fails with [DriverError.NotFound] unless every parent is a directory, not a link. Blocks.
+  public void requireParentDirectories(String path) throws DriverException {
+    for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
+      if (driver().stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
+        throw new DriverException(new DriverError.NotFound(path));
+      }
+    }
+  }
+
+  /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
+  /// Blocks.
+  public void requireDirectory(String directory) throws DriverException {
+    if (hasDirectories() && !directory.isEmpty()) {
+      requireParentDirectories(directory + "/");
+    }
+  }
+
+  /// Fails with UNAVAILABLE if the directory is missing, since its files may be on an unmounted
+  /// disk. Blocks.
+  public void requireAvailableDirectory(String directory) throws DriverException {
+    try {
+      requireDirectory(directory);
+    } catch (DriverException e) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
+        throw e;
+      }
+      throw KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Origin "
+                  + id()
+                  + " has no directory "
+                  + directory
+                  + ". Check that its disk is mounted.",
+              FailureReason.DIRECTORY_MISSING)
+          .withCause(e);
+    }
+  }
+
   /// Records a failure and returns it as a failed future. NOT_FOUND becomes UNAVAILABLE unless the
   /// registered root and the required directory still exist.
   public <T> Future<T> confirmFailure(
@@ -328,7 +364,7 @@ public final class FileOrigin extends AbstractOrigin {
     return ioExecutor
         .run(() -> {
           requireRoot(expectedRoot);
-          FileStat.requireAvailableDirectory(this, requiredDirectory);
+          requireAvailableDirectory(requiredDirectory);
           return true;
         })
         .transform(rootCheck ->

@@ -20,6 +20,7 @@ import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.io.IoTask;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,5 +1,4 @@
-/// Running origins and their I/O infrastructure: dedicated threads, admission control and error
-/// mapping.
+/// Running origins, with the state and directory handling that their request handlers share.
 @NullMarked
 package io.kintsugi.origin.runtime;
 

@@ -12,7 +12,6 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.pack.PackHandleCache;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle.Prefetch;
 import io.vertx.core.Future;

@@ -1,4 +1,4 @@
-/// Reads, writes, quarantines and removes shard files.
+/// Reads shards from files and packs, and writes, quarantines and removes shard files.
 @NullMarked
 package io.kintsugi.origin.shard;
 

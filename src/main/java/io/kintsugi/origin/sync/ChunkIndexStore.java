@@ -8,7 +8,7 @@ import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.origin.file.UserFilePaths;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

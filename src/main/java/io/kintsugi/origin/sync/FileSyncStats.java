@@ -4,7 +4,7 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.delta.ChunkIndexRecord;
 import io.kintsugi.delta.FileFingerprint;
-import io.kintsugi.origin.file.UserFilePaths;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import org.jspecify.annotations.Nullable;
 
 /// Accumulates the I/O statistics of one file sync, including failed attempts.

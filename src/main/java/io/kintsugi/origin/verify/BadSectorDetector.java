@@ -12,7 +12,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;

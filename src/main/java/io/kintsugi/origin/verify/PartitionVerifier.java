@@ -13,7 +13,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.IoTask;
+import io.kintsugi.origin.io.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;

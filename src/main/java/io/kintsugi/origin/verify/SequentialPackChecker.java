@@ -8,7 +8,7 @@ import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.verify.PackVerifier.ExpectedShard;
 import io.vertx.core.Future;

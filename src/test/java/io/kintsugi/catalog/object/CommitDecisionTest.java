@@ -3,8 +3,6 @@ package io.kintsugi.catalog.object;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.catalog.bucket.VersioningMode;
-import io.kintsugi.catalog.bucket.VersioningMode.VersionTransition;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
 import io.kintsugi.catalog.object.CommitDecision.Create;
@@ -14,6 +12,7 @@ import io.kintsugi.catalog.object.CommitDecision.Rejected;
 import io.kintsugi.catalog.object.CommitDecision.Replace;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.catalog.object.VersioningMode.VersionTransition;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ErasureLayout;

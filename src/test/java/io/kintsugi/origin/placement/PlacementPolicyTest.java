@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.origin.health.FreeSpace;
 import io.kintsugi.origin.placement.PlacementPolicy.Candidate;
 import io.kintsugi.origin.placement.PlacementPolicy.Reason;
 import java.time.Instant;
@@ -270,9 +271,9 @@ class PlacementPolicyTest {
 
   @Test
   void diskWithoutInodesHasNoCapacity() {
-    assertThat(PlacementPolicy.hasCapacity(TOTAL, PlacementPolicy.RESERVE_INODES - 1, 0)).isFalse();
-    assertThat(PlacementPolicy.hasCapacity(TOTAL, PlacementPolicy.RESERVE_INODES, 0)).isTrue();
-    assertThat(PlacementPolicy.hasCapacity(TOTAL, -1, 0)).isTrue();
+    assertThat(FreeSpace.hasCapacity(TOTAL, FreeSpace.RESERVE_INODES - 1, 0)).isFalse();
+    assertThat(FreeSpace.hasCapacity(TOTAL, FreeSpace.RESERVE_INODES, 0)).isTrue();
+    assertThat(FreeSpace.hasCapacity(TOTAL, -1, 0)).isTrue();
   }
 
   private static List<TestOrigin> disks(int count) {

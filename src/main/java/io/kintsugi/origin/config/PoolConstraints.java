@@ -1,0 +1,74 @@
+package io.kintsugi.origin.config;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+import java.util.Collection;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Validates the pool configuration and decides whether enough origins are healthy to accept
+/// writes.
+@Pure
+public final class PoolConstraints {
+  static final int MAX_ORIGINS = 10_000;
+  private static final long MIN_INTERVAL_MILLIS = 100;
+
+  /// Bounds how long an idle, failed origin can appear healthy.
+  private static final long MAX_INTERVAL_MILLIS = 86_400_000;
+
+  private PoolConstraints() {}
+
+  public static PoolConfig merge(PoolConfig current, ChangePool change) {
+    return validate(
+        new PoolConfig(
+            Objects.requireNonNullElse(change.strategy(), current.strategy()),
+            Objects.requireNonNullElse(change.replicationFactor(), current.replicationFactor()),
+            Objects.requireNonNullElse(
+                change.healthCheckIntervalMillis(), current.healthCheckIntervalMillis()),
+            Objects.requireNonNullElse(change.autoFailover(), current.autoFailover()),
+            Objects.requireNonNullElse(change.minHealthyBackends(), current.minHealthyBackends())));
+  }
+
+  /// Returns the configuration, or fails with INVALID_REQUEST.
+  public static PoolConfig validate(PoolConfig config) {
+    requireCount("replication_factor", config.replicationFactor());
+    requireCount("min_healthy_backends", config.minHealthyBackends());
+    long millis = config.healthCheckIntervalMillis();
+    if (millis < MIN_INTERVAL_MILLIS || millis > MAX_INTERVAL_MILLIS) {
+      throw invalidField(
+          "health_check_interval", "health_check_interval must be from 100ms to 24h");
+    }
+    return config;
+  }
+
+  private static void requireCount(String field, int count) {
+    if (count < 1 || count > MAX_ORIGINS) {
+      throw invalidField(field, field + " must be 1 to " + MAX_ORIGINS + ", not " + count);
+    }
+  }
+
+  private static KintsugiException invalidField(String field, String message) {
+    return KintsugiException.of(
+        FailureCode.INVALID_REQUEST, "Invalid pool configuration: " + message, "field", field);
+  }
+
+  /// Returns why the pool rejects writes, or null if it accepts them.
+  public static @Nullable String rejectionReason(
+      PoolConfig config, Collection<OriginState> origins) {
+    long healthy = origins.stream().filter(OriginState::online).count();
+    // With a minimum of one, placement itself gives a more specific reason.
+    return config.minHealthyBackends() == 1 || healthy >= config.minHealthyBackends()
+        ? null
+        : "Cannot write: %d origins are healthy, but min_healthy_backends requires %d"
+            .formatted(healthy, config.minHealthyBackends());
+  }
+
+  /// Returns the number of durable copies that the Replicated strategy requires.
+  public static int requiredAcks(PoolConfig config) {
+    return Math.max(config.minHealthyBackends(), config.replicationFactor());
+  }
+}

@@ -1,0 +1,108 @@
+package io.kintsugi.origin.marker;
+
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.PackName;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.origin.marker.OriginMarkerPolicy.Observation;
+import io.kintsugi.origin.marker.OriginMarkerPolicy.RootContent;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// The result of probing a shard origin: its marker, free space and writability.
+///
+/// @param identity the identity of the root directory, or null if unknown
+/// @param space null if unknown
+/// @param hasObjects whether the `objects` directory exists
+/// @param device the device that stores the root, or null if unknown
+public record ShardOriginProbeResult(
+    StorageDriver.@Nullable Identity identity,
+    Observation observation,
+    StorageDriver.@Nullable Space space,
+    boolean writable,
+    boolean hasObjects,
+    @Nullable String device) {
+  private static final Set<String> DATA_DIRECTORIES =
+      Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
+
+  /// Written and removed before an origin is added. A crash can leave it behind.
+  public static final String WRITE_TEST_FILE = "kintsugi-write-test";
+
+  /// A root that contains only these names is empty.
+  private static final Set<String> IGNORED_NAMES = Set.of("lost+found", WRITE_TEST_FILE);
+
+  public static ShardOriginProbeResult failed(String reason) {
+    return withoutRoot(new Observation.Failed(reason, false));
+  }
+
+  private static ShardOriginProbeResult withoutRoot(Observation observation) {
+    return new ShardOriginProbeResult(null, observation, null, false, false, null);
+  }
+
+  /// Returns the error if the probe ran out of file descriptors, and otherwise null.
+  public @Nullable String inconclusiveReason() {
+    return observation instanceof Observation.OutOfDescriptors(var reason) ? reason : null;
+  }
+
+  /// Probes the origin. Blocks.
+  public static ShardOriginProbeResult probe(
+      StorageDriver driver, Function<byte[], Observation> markerDecoder) {
+    try {
+      var identity = driver.identity();
+      var observation = readMarker(driver, markerDecoder);
+      boolean hasMarker = observation instanceof Observation.MarkerFound;
+      boolean hasObjects = hasMarker && exists(driver, StoragePaths.OBJECTS);
+      boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
+      return new ShardOriginProbeResult(
+          identity, observation, driver.space(), writable, hasObjects, driver.device());
+    } catch (DriverException e) {
+      return switch (e.error()) {
+        case DriverError.NotFound _ -> withoutRoot(new Observation.RootMissing());
+        case DriverError.TooManyOpenFiles error ->
+            withoutRoot(new Observation.OutOfDescriptors(error.describe()));
+        case DriverError.Misconfigured error ->
+            withoutRoot(new Observation.Failed(error.describe(), true));
+        default -> failed(e.error().describe());
+      };
+    }
+  }
+
+  private static Observation readMarker(
+      StorageDriver driver, Function<byte[], Observation> markerDecoder) throws DriverException {
+    try {
+      return markerDecoder.apply(
+          driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1));
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return new Observation.MarkerMissing(classifyContent(driver.list("")));
+      }
+      throw e;
+    }
+  }
+
+  private static RootContent classifyContent(List<String> names) {
+    var relevant = names.stream().filter(name -> !IGNORED_NAMES.contains(name)).toList();
+    if (relevant.isEmpty()) {
+      return RootContent.EMPTY;
+    }
+    return DATA_DIRECTORIES.containsAll(relevant)
+        ? RootContent.DATA_DIRECTORIES_ONLY
+        : RootContent.UNRECOGNIZED;
+  }
+
+  private static boolean exists(StorageDriver driver, String directory) throws DriverException {
+    try {
+      driver.sizeOf(directory);
+      return true;
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return false;
+      }
+      throw e;
+    }
+  }
+}

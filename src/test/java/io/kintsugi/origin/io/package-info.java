@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.io;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.marker;
+
+import org.jspecify.annotations.NullMarked;

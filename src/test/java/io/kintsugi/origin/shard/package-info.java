@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.shard;
+
+import org.jspecify.annotations.NullMarked;
