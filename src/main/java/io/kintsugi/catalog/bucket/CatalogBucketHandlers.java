@@ -1,0 +1,65 @@
+package io.kintsugi.catalog.bucket;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.vertx.core.json.JsonObject;
+
+/// Registers the methods for buckets, their documents and the durability report.
+public final class CatalogBucketHandlers {
+  private CatalogBucketHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+    registerBuckets(dispatcher, databases, config);
+    registerDocuments(dispatcher, databases);
+  }
+
+  private static void registerBuckets(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+    var buckets =
+        new BucketRepository(
+            databases.general(),
+            dispatcher.env().bus(),
+            config.getInteger("originCount", 1),
+            config.getString("poolStrategy", "RoundRobin"));
+    dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
+    dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
+    dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);
+    dispatcher.handle(
+        CatalogContract.UPDATE_BUCKET,
+        JOURNAL_SYNC,
+        request ->
+            buckets
+                .update(request)
+                .onSuccess(bucket -> {
+                  if (request.layout() != null || request.strategy() != null) {
+                    dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
+                  }
+                }));
+    dispatcher.handle(
+        CatalogContract.DELETE_BUCKET,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(request.name(), buckets.delete(request)));
+    dispatcher.handle(
+        CatalogContract.GET_DURABILITY,
+        CHECK_FENCE,
+        new DurabilityReportQuery(databases.counts(), dispatcher.env())::get);
+  }
+
+  private static void registerDocuments(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    dispatcher.handle(
+        CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+        CHECK_FENCE,
+        new BucketDocumentRepository(databases.lookups())::get);
+    var documents = new BucketDocumentRepository(databases.general());
+    dispatcher.handle(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request)));
+  }
+}

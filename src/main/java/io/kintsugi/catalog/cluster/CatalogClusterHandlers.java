@@ -1,0 +1,30 @@
+package io.kintsugi.catalog.cluster;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+
+/// Registers the methods for leases and the nodes of a cluster.
+public final class CatalogClusterHandlers {
+  private CatalogClusterHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, long leaseMillis) {
+    var leases = new LeaseRepository(databases.leases(), dispatcher.env().bus(), leaseMillis);
+    dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, IGNORE_FENCE, leases::acquire);
+    dispatcher.handle(
+        CatalogLeaseContract.ACQUIRE_PERMANENT_LEASE, IGNORE_FENCE, leases::acquirePermanently);
+    dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, IGNORE_FENCE, leases::release);
+    var nodes = new NodeRepository(databases.leases());
+    dispatcher.handle(CatalogNodeContract.RENEW_NODE, IGNORE_FENCE, nodes::renew);
+    dispatcher.handle(CatalogNodeContract.LIST_NODE_ROWS, IGNORE_FENCE, nodes::list);
+    dispatcher.handle(CatalogNodeContract.DROP_NODE, IGNORE_FENCE, nodes::drop);
+    dispatcher.handle(
+        CatalogLeaseContract.CHECK_LEASE_EPOCH,
+        IGNORE_FENCE,
+        request -> LeaseRepository.checkEpoch(databases.general(), request));
+  }
+}

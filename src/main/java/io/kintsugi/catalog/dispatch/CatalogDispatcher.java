@@ -1,0 +1,47 @@
+package io.kintsugi.catalog.dispatch;
+
+import io.kintsugi.catalog.changelog.CatalogFence;
+import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.common.BucketDocumentEpoch;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.util.function.Function;
+
+/// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
+/// [FenceMode] requires.
+public record CatalogDispatcher(
+    RuntimeEnvironment env,
+    CatalogFence fence,
+    ChangeLogRepository changeLog,
+    BucketDocumentEpoch documentEpoch) {
+  public <Q extends Record, A extends Record> void handle(
+      RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
+    env.bus()
+        .handle(
+            method,
+            request -> {
+              if (mode != FenceMode.IGNORE_FENCE) {
+                fence.requireUnfenced();
+              }
+              var response = handler.apply(request);
+              return switch (mode) {
+                case IGNORE_FENCE, CHECK_FENCE -> response;
+                case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);
+                case JOURNAL_SYNC -> response.compose(changeLog::awaitJournal);
+              };
+            });
+  }
+
+  /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.
+  public <A> Future<A> invalidateDocuments(String bucket, Future<A> change) {
+    return change.andThen(_ -> {
+      documentEpoch.advance();
+      env.bus()
+          .publish(
+              CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+              new CatalogAttributeContract.BucketDocumentsChanged(bucket));
+    });
+  }
+}

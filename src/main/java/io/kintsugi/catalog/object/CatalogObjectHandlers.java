@@ -1,0 +1,89 @@
+package io.kintsugi.catalog.object;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.vertx.core.json.JsonObject;
+
+/// Registers the methods for write sessions, objects and multipart uploads.
+public final class CatalogObjectHandlers {
+  private static final long DEFAULT_LEASE_MILLIS = 60_000;
+
+  private CatalogObjectHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+    registerWrites(dispatcher, databases, config);
+    registerObjects(dispatcher, databases);
+    registerUploads(dispatcher, databases);
+  }
+
+  private static void registerWrites(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+    var env = dispatcher.env();
+    // Commits share a queue with session renewal and closing, which their overlapping shared row
+    // locks would otherwise starve.
+    var commitQueue = new KeyedSerialExecutor();
+    var sessions =
+        new WriteSessionRepository(
+            databases.commits(),
+            commitQueue,
+            env,
+            config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
+    dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
+    dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
+    dispatcher.handle(CatalogContract.CLOSE_SESSION, IGNORE_FENCE, sessions::close);
+    var commits = new CommitBatcher(databases.commits(), commitQueue, env);
+    dispatcher.handle(
+        CatalogContract.COMMIT_OBJECT,
+        JOURNAL_ASYNC,
+        request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
+  }
+
+  private static void registerObjects(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var objects = new ObjectRepository(databases.lookups());
+    dispatcher.handle(CatalogContract.FIND_OBJECT, CHECK_FENCE, objects::find);
+    dispatcher.handle(CatalogContract.HEAD_OBJECT, CHECK_FENCE, objects::head);
+    dispatcher.handle(
+        CatalogContract.DELETE_OBJECTS,
+        JOURNAL_SYNC,
+        new ObjectDeleter(databases.general(), dispatcher.env())::delete);
+    var listing = new ObjectListQuery(databases.general());
+    dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
+    dispatcher.handle(CatalogContract.COUNT_OBJECTS, CHECK_FENCE, listing::count);
+    dispatcher.handle(
+        CatalogContract.LIST_VERSIONS,
+        CHECK_FENCE,
+        new VersionListQuery(databases.general())::list);
+    dispatcher.handle(
+        CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+        JOURNAL_SYNC,
+        new VersionAttributeUpdater(databases.general(), dispatcher.env())::update);
+  }
+
+  private static void registerUploads(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var uploads = new MultipartUploadRepository(databases.general(), dispatcher.env());
+    dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
+    dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
+    dispatcher.handle(
+        CatalogMultipartContract.LIST_PART_CHECKSUMS, CHECK_FENCE, uploads::listPartChecksums);
+    dispatcher.handle(CatalogMultipartContract.LIST_UPLOADS, CHECK_FENCE, uploads::list);
+    // Shard footers alone are not enough to recover a part, and the wait is short relative to its
+    // upload.
+    dispatcher.handle(CatalogMultipartContract.COMMIT_PART, JOURNAL_SYNC, uploads::commitPart);
+    dispatcher.handle(CatalogMultipartContract.CREATE_UPLOAD, JOURNAL_SYNC, uploads::create);
+    dispatcher.handle(
+        CatalogMultipartContract.COMPLETE_UPLOAD,
+        JOURNAL_SYNC,
+        new MultipartCompleter(databases.general(), dispatcher.env())::complete);
+    dispatcher.handle(CatalogMultipartContract.ABORT_UPLOAD, JOURNAL_SYNC, uploads::abort);
+  }
+}

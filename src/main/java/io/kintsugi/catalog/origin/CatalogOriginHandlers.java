@@ -1,0 +1,72 @@
+package io.kintsugi.catalog.origin;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+
+/// Registers the methods for origins: identity, owners, definitions, drains and outages.
+public final class CatalogOriginHandlers {
+  private CatalogOriginHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, OriginRepository origins) {
+    registerIdentities(dispatcher, databases, origins);
+    registerRegistry(dispatcher, databases);
+    registerOutages(dispatcher, databases);
+  }
+
+  private static void registerIdentities(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, OriginRepository origins) {
+    dispatcher.handle(CatalogOriginContract.GET_CLUSTER, IGNORE_FENCE, origins::getCluster);
+    dispatcher.handle(CatalogOriginContract.LIST_ORIGIN_ROWS, IGNORE_FENCE, origins::list);
+    // Cannot wait for the journal, which needs an origin to exist first. Origin markers hold the
+    // same information.
+    dispatcher.handle(CatalogOriginContract.SAVE_ORIGIN_ROW, JOURNAL_ASYNC, origins::save);
+    // Heartbeats use the lookup pool, so that slow background queries cannot delay them.
+    var owners = new OriginOwnerRepository(databases.lookups());
+    dispatcher.handle(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, IGNORE_FENCE, owners::list);
+    dispatcher.handle(CatalogDirectoryContract.CLAIM_ORIGINS, IGNORE_FENCE, owners::claim);
+  }
+
+  private static void registerRegistry(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var definitions = new OriginDefinitionRepository(databases.general());
+    dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, IGNORE_FENCE, definitions::list);
+    dispatcher.handle(
+        CatalogRegistryContract.GET_ORIGIN_SECRETS, IGNORE_FENCE, definitions::getSecrets);
+    // Cannot wait for the journal, because this may define the first origin.
+    dispatcher.handle(CatalogRegistryContract.SAVE_DEFINITION, JOURNAL_ASYNC, definitions::save);
+    dispatcher.handle(
+        CatalogRegistryContract.SAVE_DEFINITIONS, JOURNAL_ASYNC, definitions::saveAll);
+    dispatcher.handle(CatalogRegistryContract.DROP_ORIGIN, JOURNAL_SYNC, definitions::drop);
+    var healthOverrides = new HealthOverrideRepository(databases.general());
+    dispatcher.handle(
+        CatalogRegistryContract.GET_HEALTH_OVERRIDE, IGNORE_FENCE, healthOverrides::get);
+    dispatcher.handle(
+        CatalogRegistryContract.SAVE_HEALTH_OVERRIDE, IGNORE_FENCE, healthOverrides::save);
+    var drains = new DrainRepository(databases.general());
+    dispatcher.handle(CatalogRegistryContract.SAVE_DRAIN, JOURNAL_ASYNC, drains::save);
+    dispatcher.handle(CatalogRegistryContract.ENQUEUE_MOVES, CHECK_FENCE, drains::enqueueMoves);
+    var drainCounts = new DrainRepository(databases.counts());
+    dispatcher.handle(CatalogRegistryContract.LIST_DRAINS, IGNORE_FENCE, drainCounts::list);
+    dispatcher.handle(CatalogRegistryContract.COUNT_USAGE, CHECK_FENCE, drainCounts::countUsage);
+  }
+
+  private static void registerOutages(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var outages = new OriginOutageRepository(databases.general());
+    dispatcher.handle(CatalogOutageContract.LIST_OUTAGES, CHECK_FENCE, outages::list);
+    dispatcher.handle(CatalogOutageContract.RECORD_OUTAGES, CHECK_FENCE, outages::record);
+    dispatcher.handle(CatalogOutageContract.MARK_LOST, JOURNAL_SYNC, outages::markLost);
+    dispatcher.handle(
+        CatalogOutageContract.FIND_NEEDED_ORIGINS,
+        CHECK_FENCE,
+        new OriginOutageRepository(databases.counts())::findNeeded);
+  }
+}

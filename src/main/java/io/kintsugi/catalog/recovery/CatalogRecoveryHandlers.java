@@ -1,0 +1,38 @@
+package io.kintsugi.catalog.recovery;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+
+/// Registers the methods that the journal uses to copy, fence and rebuild the catalog.
+public final class CatalogRecoveryHandlers {
+  private CatalogRecoveryHandlers() {}
+
+  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    dispatcher.handle(
+        CatalogJournalContract.GET_JOURNAL_STATE, IGNORE_FENCE, dispatcher.changeLog()::getState);
+    dispatcher.handle(
+        CatalogJournalContract.READ_CHANGES, IGNORE_FENCE, dispatcher.changeLog()::read);
+    dispatcher.handle(CatalogJournalContract.SET_FENCE, IGNORE_FENCE, dispatcher.fence()::set);
+    var snapshots = new SnapshotRepository(databases.general(), dispatcher.fence());
+    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, IGNORE_FENCE, snapshots::create);
+    dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, IGNORE_FENCE, snapshots::read);
+    dispatcher.handle(
+        CatalogJournalContract.TRUNCATE_CHANGES, IGNORE_FENCE, snapshots::truncateChanges);
+    // Uses the pool for long queries, because finishing a rebuild reads every shard location.
+    var rebuild =
+        new CatalogRebuildRepository(
+            databases.counts(), dispatcher.fence(), dispatcher.changeLog());
+    dispatcher.handle(CatalogJournalContract.BEGIN_REBUILD, IGNORE_FENCE, rebuild::begin);
+    dispatcher.handle(CatalogJournalContract.LOAD_SNAPSHOT, IGNORE_FENCE, snapshots::load);
+    dispatcher.handle(CatalogJournalContract.REPLAY_CHANGES, IGNORE_FENCE, rebuild::replay);
+    dispatcher.handle(
+        CatalogJournalContract.FIND_UNKNOWN_WRITES, IGNORE_FENCE, rebuild::findUnknownWrites);
+    dispatcher.handle(
+        CatalogJournalContract.FIND_PACKS_WITH_GAPS, IGNORE_FENCE, rebuild::findPacksWithGaps);
+    dispatcher.handle(CatalogJournalContract.IMPORT_VERSION, IGNORE_FENCE, rebuild::importVersion);
+    dispatcher.handle(CatalogJournalContract.FINISH_REBUILD, IGNORE_FENCE, rebuild::finish);
+  }
+}

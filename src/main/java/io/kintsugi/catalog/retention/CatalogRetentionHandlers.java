@@ -1,0 +1,40 @@
+package io.kintsugi.catalog.retention;
+
+import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.vertx.core.Future;
+
+/// Registers the methods for retention policies and expiry.
+public final class CatalogRetentionHandlers {
+  private CatalogRetentionHandlers() {}
+
+  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var policies = new RetentionPolicyRepository(databases.general());
+    var expirer = new ObjectExpirer(databases.general(), dispatcher.env());
+    dispatcher.handle(RetentionContract.GET_RETENTION_POLICY, CHECK_FENCE, policies::get);
+    dispatcher.handle(RetentionContract.PREVIEW_RETENTION_POLICY, CHECK_FENCE, policies::preview);
+    dispatcher.handle(
+        RetentionContract.LIST_RETENTION_BUCKETS, CHECK_FENCE, _ -> policies.listBuckets());
+    dispatcher.handle(
+        RetentionContract.EXPIRE_PAGE,
+        CHECK_FENCE,
+        request ->
+            expirer
+                .expire(request)
+                .compose(page ->
+                    page.items().isEmpty() || request.dryRunRules() != null
+                        ? Future.succeededFuture(page)
+                        : dispatcher.changeLog().awaitJournal(page)));
+    dispatcher.handle(
+        RetentionContract.CHANGE_RETENTION_POLICY,
+        JOURNAL_SYNC,
+        request ->
+            request.bucket() == null
+                ? policies.change(request)
+                : dispatcher.invalidateDocuments(request.bucket(), policies.change(request)));
+  }
+}
