@@ -158,7 +158,7 @@ final class JournalCoordinator {
     inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
     if (!result.isConsistent()) {
       LOG.error(
-          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'kintsugi"
+          "CATALOG FENCED, nothing is written or served code={} reason=\"{}\". Run 'kintsugi"
               + " rebuild-catalog --dry-run' to see what the origins hold.",
           result.code(),
           result.reason());

@@ -261,7 +261,7 @@ final class PolicyManager {
   private Future<Policies> applyAndPublish(Policies next) {
     policies = next;
     LOG.info(
-        "Policies changed scan=v{} heal=v{} system={}",
+        "Policies changed scanVersion={} healVersion={} system={}",
         next.scan().version(),
         next.heal().version(),
         next.system().status());

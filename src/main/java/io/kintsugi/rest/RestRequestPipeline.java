@@ -254,7 +254,7 @@ final class RestRequestPipeline {
       event
           .addKeyValue("code", failure.code())
           .log(
-              "request failed method={} path={} status={}: {}",
+              "request failed method={} path={} status={} error={}",
               context.request().method(),
               TokenRedactor.redact(context.request().path()),
               response.status(),

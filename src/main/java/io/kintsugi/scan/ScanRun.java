@@ -124,7 +124,7 @@ final class ScanRun {
     LOG.atWarn()
         .addKeyValue("task", scanId)
         .addKeyValue("code", failure.code())
-        .log("{}: {}", event, failure.text());
+        .log("{} error={}", event, failure.text());
   }
 
   ScanTaskContext newTaskContext(long shareBytesPerSecond, Consumer<List<String>> objectSink) {

@@ -1,5 +1,6 @@
 package io.kintsugi.core.diagnostics;
 
+import java.util.Set;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
@@ -12,7 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Formats each log event as one line of text or JSON. The fields `task`, `bucket`, `object` and
 /// `code` come from the event's key-value pairs (`code` also from a logged [KintsugiException]),
-/// and `trace` from [TraceContext].
+/// and `trace` from [TraceContext]. JSON also has a field for each `key={}` pair in the template of
+/// a Kintsugi message, so the set of field names is bounded by the source code.
 ///
 /// The text format replaces control characters and indents stack traces, so untrusted input cannot
 /// forge a log line.
@@ -22,6 +24,11 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
 
   private static final String BASE_PACKAGE = "io.kintsugi.";
   private static final List<String> FIELDS = List.of("task", "bucket", "object", "code");
+
+  /// Fields that describe the event itself. A pair with such a key gets the prefix `message_`.
+  private static final Set<String> RESERVED =
+      Set.of("time", "level", "node", "feature", "trace", "message", "stack");
+
   private static final Pattern CONTROL_CHARACTERS = Pattern.compile("\\p{Cntrl}+");
 
   private final String node;
@@ -47,11 +54,29 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
             .put("trace", TraceContext.current());
     FIELDS.forEach(name -> line.put(name, fieldValue(event, name)));
     line.put("message", event.getFormattedMessage());
+    addMessageFields(line, event);
     var thrown = event.getThrowableProxy();
     if (thrown != null) {
-      line.put("error", ThrowableProxyUtil.asString(thrown));
+      putIfAbsent(line, "error", thrown.getClassName() + ": " + thrown.getMessage());
+      line.put("stack", ThrowableProxyUtil.asString(thrown));
     }
     return line.encode() + "\n";
+  }
+
+  /// Skips libraries, which may build their templates from untrusted text.
+  private static void addMessageFields(JsonObject line, ILoggingEvent event) {
+    var arguments = event.getArgumentArray();
+    if (arguments != null && event.getLoggerName().startsWith(BASE_PACKAGE)) {
+      LogFieldExtractor.extract(event.getMessage(), arguments)
+          .forEach((key, value) ->
+              putIfAbsent(line, RESERVED.contains(key) ? "message_" + key : key, value));
+    }
+  }
+
+  private static void putIfAbsent(JsonObject line, String name, @Nullable String value) {
+    if (line.getValue(name) == null) {
+      line.put(name, value);
+    }
   }
 
   private String formatText(ILoggingEvent event) {

@@ -254,7 +254,7 @@ final class GrpcCallDispatcher {
     if (error.status() >= SERVER_ERROR) {
       var event = error.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
       event.log(
-          "gRPC call failed method={} code={}: {}",
+          "gRPC call failed method={} code={} error={}",
           call.fullMethodName(),
           error.code(),
           KintsugiException.from(cause).text());

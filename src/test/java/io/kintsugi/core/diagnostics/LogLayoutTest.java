@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.slf4j.event.KeyValuePair;
 
-/// Tests the text and JSON log formats (F9).
+/// Tests the text and JSON log formats (F10).
 @ExtendWith(VertxExtension.class)
 class LogLayoutTest {
   private static final String NAME = "io.kintsugi.scan.ScanCoordinator";
@@ -58,11 +58,70 @@ class LogLayoutTest {
                 .put("message", "damaged"));
   }
 
+  private JsonObject logJson(String template, @Nullable Object... arguments) {
+    return new JsonObject(
+        json.doLayout(new LoggingEvent("x", logger, Level.WARN, template, null, arguments)));
+  }
+
+  @Test
+  void jsonHasTextFieldForEachPair() {
+    var cause = "a \"quoted\" \\ value\nwith {} and spaces";
+    var line =
+        logJson(
+            "Origin {} \\{} origin={} cause=\"{}\" failures={} bucket={} ids={} reason={}",
+            "failed", "nas", cause, 3, "photos", new int[] {1, 2}, null);
+    assertThat(line.getMap())
+        .containsEntry("origin", "nas")
+        .containsEntry("cause", cause)
+        .containsEntry("failures", "3")
+        .containsEntry("bucket", "photos")
+        .containsEntry("ids", "[1, 2]")
+        .containsEntry("reason", null);
+  }
+
+  @Test
+  void valuesCannotAddOrOverwriteFields() {
+    var forged = "x\" level=ERROR trace=forged origin={} extra=1\",\"level\":\"ERROR";
+    var line = logJson("Upload failed key={} origin={}", forged, "nas");
+    assertThat(line.getMap())
+        .containsEntry("key", forged)
+        .containsEntry("origin", "nas")
+        .containsEntry("level", "WARN")
+        .containsEntry("trace", null)
+        .doesNotContainKey("extra");
+    assertThat(new JsonObject(json.doLayout(event(forged, null))).fieldNames())
+        .doesNotContain("origin", "extra");
+  }
+
+  @Test
+  void pairsDoNotReplaceTheFieldsOfTheEvent() {
+    assertThat(logJson("Changed node={} level={} trace={}", "peer", "debug", "t").getMap())
+        .containsEntry("node", "node-7")
+        .containsEntry("level", "WARN")
+        .containsEntry("trace", null)
+        .containsEntry("message_node", "peer")
+        .containsEntry("message_level", "debug");
+  }
+
+  @Test
+  void errorPairIsKeptBesideTheStackTrace() {
+    var line = logJson("Failed error={}", "disk full", new IllegalStateException("cause"));
+    assertThat(line.getString("error")).isEqualTo("disk full");
+    assertThat(line.getString("stack")).contains("IllegalStateException: cause");
+  }
+
+  @Test
+  void libraryMessagesAddNoFields() {
+    var library = new LoggerContext().getLogger("io.netty.Decoder");
+    var event = new LoggingEvent("x", library, Level.WARN, "header={}", null, new Object[] {1});
+    assertThat(new JsonObject(json.doLayout(event)).fieldNames()).doesNotContain("header");
+  }
+
   @Test
   void jsonKeepsStackTraceOnOneLine() {
     var line = json.doLayout(event("failed", new IllegalStateException("two\nlines")));
     assertThat(line).containsOnlyOnce("\n");
-    assertThat(new JsonObject(line).getString("error"))
+    assertThat(new JsonObject(line).getString("stack"))
         .contains("two\nlines", "IllegalStateException", "\tat ");
   }
 
