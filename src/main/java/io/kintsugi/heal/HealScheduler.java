@@ -420,7 +420,7 @@ final class HealScheduler {
           batchable.stream().filter(repair -> !outcomes.containsKey(repair)).forEach(backlog::add);
           outcomes.forEach(this::onOutcomeRecorded);
           if (!outcomes.isEmpty()) {
-            LOG.info("Heal batch ended outcome=healed segments={}", outcomes.size());
+            LOG.info("Heal batch ended outcome={} segments={}", "healed", outcomes.size());
           }
           claimTasks();
         });

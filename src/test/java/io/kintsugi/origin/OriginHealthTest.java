@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Files;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -136,6 +139,67 @@ class OriginHealthTest {
         () -> force("disk-1", HealthStatus.HEALTHY, Instant.now().minusSeconds(1)));
     assertFails(INVALID_REQUEST, () -> force("disk-1", HealthStatus.HEALTHY, null));
     assertFails(INVALID_REQUEST, () -> force("disk-1", HealthStatus.fromLabel("poorly"), until));
+  }
+
+  private void pull(String id) throws Exception {
+    Files.move(fixture.root(id), directory.resolve(id + ".pulled"));
+  }
+
+  private void assertEveryEventIsUnhealthyWithReason() {
+    await().until(() -> !fixture.changes.isEmpty());
+    assertThat(fixture.changes)
+        .allSatisfy(state -> {
+          assertThat(state.health()).isEqualTo(HealthStatus.UNHEALTHY);
+          assertThat(state.writable()).isFalse();
+          assertThat(state.reason()).isNotBlank().doesNotContain("set by an operator");
+        });
+  }
+
+  private void startHealthy() throws Exception {
+    start();
+    await().until(() -> fixture.changes.stream().anyMatch(OriginState::online));
+    fixture.changes.clear();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, false", "1, true", "3, false", "3, true"})
+  @DisplayName("D7: a pulled disk is announced as unhealthy, whatever the failure threshold")
+  void pulledDiskIsNeverAnnouncedAsUp(int fall, boolean mountPointRemains) throws Exception {
+    fixture
+        .origin("disk-1")
+        .with("health", new JsonObject().put("local", new JsonObject().put("fall", fall)));
+    startHealthy();
+    pull("disk-1");
+    if (mountPointRemains) {
+      Files.createDirectory(fixture.root("disk-1"));
+    }
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.UNHEALTHY).owned()).isFalse();
+    assertEveryEventIsUnhealthyWithReason();
+    assertThat(health("disk-1").transitions())
+        .extracting(HealthTransition::to)
+        .containsExactly(HealthStatus.HEALTHY, HealthStatus.UNHEALTHY);
+
+    Files.deleteIfExists(fixture.root("disk-1"));
+    Files.move(directory.resolve("disk-1.pulled"), fixture.root("disk-1"));
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).owned()).isTrue();
+  }
+
+  @Test
+  @DisplayName("D7: an override cannot make an origin without its marker healthy")
+  void healthyOverrideNeedsTheMarker() throws Exception {
+    fixture.origin("disk-1");
+    var deployment = start();
+    force("disk-1", HealthStatus.HEALTHY, Instant.now().plusSeconds(600));
+    fixture.stop(deployment);
+    pull("disk-1");
+    Files.createDirectory(fixture.root("disk-1"));
+    fixture.changes.clear();
+    start();
+    assertThat(health("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(fixture.changes).noneMatch(state -> state.health().isUp());
+
+    assertThat(fixture.replace("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
+    assertThat(fixture.changes).allMatch(state -> state.owned() || !state.health().isUp());
   }
 
   @Test

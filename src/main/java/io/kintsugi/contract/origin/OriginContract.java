@@ -180,6 +180,10 @@ public final class OriginContract {
     public OriginState {
       // Older nodes send no flags.
       flags = flags == null ? List.of() : List.copyOf(flags);
+      // Holds for the reports of other nodes too, whatever their version.
+      if (health == HealthStatus.HEALTHY && marker != MarkerState.OURS) {
+        health = HealthStatus.UNKNOWN;
+      }
     }
 
     public OriginState(

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import java.util.Objects;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
@@ -29,6 +30,8 @@ public final class HealthMonitor {
   private final ArrayDeque<HealthTransition> transitions = new ArrayDeque<>();
   private HealthState health = HealthState.UNKNOWN;
   private HealthStatus reportedStatus = HealthStatus.UNKNOWN;
+  private boolean markerVerified;
+  private @Nullable String markerProblem;
   private @Nullable ActiveOverride override;
   private RuntimeEnvironment.@Nullable Timer timer;
   private @Nullable Instant nextProbe;
@@ -159,18 +162,47 @@ public final class HealthMonitor {
     }
   }
 
+  /// Records the state of the marker, or of the root of a file origin.
+  ///
+  /// @param problem why the storage is known to be missing or wrong, or null if it is not
+  void recordMarker(boolean verified, @Nullable String problem) {
+    markerVerified = verified;
+    markerProblem = problem;
+  }
+
+  /// Returns the status without override and impairments. Thresholds absorb transient errors, so
+  /// they do not apply to storage that is known to be missing or wrong.
+  HealthStatus measuredStatus() {
+    if (markerProblem != null) {
+      return HealthStatus.UNHEALTHY;
+    }
+    return !markerVerified && health.status() == HealthStatus.HEALTHY
+        ? HealthStatus.UNKNOWN
+        : health.status();
+  }
+
+  /// An operator can overrule failures, but cannot vouch for a marker.
+  private @Nullable ActiveOverride effectiveOverride() {
+    return override == null || (override.status().isUp() && !markerVerified) ? null : override;
+  }
+
   /// Recomputes the reported status and records any transition.
   void updateReportedStatus(@Nullable String degradedReason) {
     var previous = reportedStatus;
-    reportedStatus =
-        override == null ? health.reportedStatus(degradedReason != null) : override.status();
+    var forced = effectiveOverride();
+    if (forced != null) {
+      reportedStatus = forced.status();
+    } else {
+      reportedStatus =
+          markerVerified ? health.reportedStatus(degradedReason != null) : measuredStatus();
+    }
     if (reportedStatus != previous) {
       transitions.add(
           new HealthTransition(
               env.clock().instant(),
               previous,
               reportedStatus,
-              String.valueOf(transitionReason(degradedReason))));
+              transitionReason(degradedReason)));
       if (transitions.size() > MAX_TRANSITIONS) {
         transitions.remove();
       }
@@ -178,20 +210,19 @@ public final class HealthMonitor {
   }
 
   private String transitionReason(@Nullable String degradedReason) {
-    if (override != null) {
-      return "set by an operator";
-    }
-    var reason = health.reason();
-    if (reason != null) {
-      return reason;
-    }
-    return degradedReason == null ? "probe succeeded" : degradedReason;
+    return effectiveOverride() != null
+        ? "set by an operator"
+        : Objects.requireNonNullElse(reason(degradedReason), "probe succeeded");
   }
 
   /// Explains the reported status, or returns null if the origin is healthy without an override.
   @Nullable String reason(@Nullable String degradedReason) {
-    if (override != null) {
-      return "set by an operator until " + override.until();
+    var forced = effectiveOverride();
+    if (forced != null) {
+      return "set by an operator until " + forced.until();
+    }
+    if (markerProblem != null) {
+      return markerProblem;
     }
     return health.reason() != null ? health.reason() : degradedReason;
   }

@@ -89,7 +89,11 @@ public final class OriginHealthTracker {
     }
   }
 
-  public void markChecked() {
+  /// Records what a probe found. It limits the health that is published next.
+  ///
+  /// @param problem why the storage is known to be missing or wrong, or null if it is not
+  public void recordMarker(MarkerState marker, @Nullable String problem) {
+    monitor.recordMarker(marker == MarkerState.OURS, problem);
     lastCheck = env.clock().instant();
   }
 
@@ -218,7 +222,7 @@ public final class OriginHealthTracker {
     return new OriginHealth(
         state.id(),
         state.health(),
-        health.status(),
+        monitor.measuredStatus(),
         monitor.forcedUntil(),
         state.flags(),
         state.reason(),

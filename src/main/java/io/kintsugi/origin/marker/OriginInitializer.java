@@ -74,6 +74,12 @@ public final class OriginInitializer {
       return isOwned() || reason != null ? reason : markerState.label();
     }
 
+    /// Describes a marker that is missing or wrong. Returns null if the backend did not answer.
+    public @Nullable String markerProblem() {
+      boolean answered = probe != null && !(probe.observation() instanceof Observation.Failed);
+      return answered && !isOwned() && !isWaitingForCatalog() ? failureReason() : null;
+    }
+
     /// Keeps the previous ownership after a failed probe.
     public Ownership withFailure(String failure) {
       return new Ownership(markerState, cluster, row, failure, probe, false);

@@ -389,6 +389,7 @@ public final class OriginRegistry {
           var failure = KintsugiException.from(cause);
           LOG.error("Failed to start origin origin={} error={}", definition.id(), failure.text());
           entry.onDeployFailed(failure.text());
+          onStateChanged.run();
         });
   }
 
@@ -411,6 +412,7 @@ public final class OriginRegistry {
           if (probeInterval != null) {
             entry.setProbeInterval(probeInterval);
           }
+          onStateChanged.run();
         })
         .mapEmpty();
   }

@@ -129,7 +129,7 @@ final class OriginRegistryEntry {
   OriginReport toReport(
       @Nullable String configuredId, @Nullable String nodeZone, boolean stopping) {
     return new OriginReport(
-        definition, version, configuredId, nodeZone, state, deployFailure, stopping);
+        definition, version, configuredId, nodeZone, hostState(), deployFailure, stopping);
   }
 
   void setProbeInterval(Duration interval) {
@@ -193,10 +193,15 @@ final class OriginRegistryEntry {
     }
   }
 
+  /// A host reports its first probe before it accepts requests, and may still fail to start.
+  private @Nullable OriginState hostState() {
+    return isDeployed() ? state : null;
+  }
+
   /// Returns the host's state with the capacity limit, write setting and drain applied.
   OriginState effectiveState() {
     var definition = effectiveDefinition();
-    var reported = hostedHere ? state : peerReport == null ? null : peerReport.state();
+    var reported = hostedHere ? hostState() : peerReport == null ? null : peerReport.state();
     if (reported == null) {
       return undeployedState(definition).withHost(owner, zone);
     }

@@ -186,12 +186,13 @@ public final class FileOrigin extends AbstractOrigin {
     }
     rootState = newState;
     lastProbe = result;
-    healthTracker.markChecked();
     var space =
         result instanceof FileOriginProbeResult.RootFound(_, var probedSpace, _)
             ? probedSpace
             : null;
     capabilities.update(newState == MarkerState.FOREIGN, space);
+    healthTracker.recordMarker(
+        newState, result instanceof FileOriginProbeResult.Failed ? null : reason);
     healthTracker.recordProbe(reason, nanos);
   }
 

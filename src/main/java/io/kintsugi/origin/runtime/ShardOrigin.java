@@ -196,7 +196,7 @@ public final class ShardOrigin extends AbstractOrigin {
     }
     capabilities.update(ownership, result, liveConfig.reserveBytes());
     ownership = result;
-    healthTracker.markChecked();
+    healthTracker.recordMarker(result.markerState(), result.markerProblem());
     var probe = result.probe();
     if (result.isOwned() && probe != null && probe.device() != null) {
       deviceMonitor.onProbe(probe.device(), result.incarnation());

@@ -26,6 +26,7 @@ class HealthMonitorTest {
 
   private void probe() {
     probedMillis.add(time.nanos() / 1_000_000);
+    monitor.recordMarker(true, null);
     monitor.recordProbe(error, 5_000_000, false);
     monitor.updateReportedStatus(null);
   }
