@@ -296,7 +296,8 @@ final class KintsugiNode {
                 .anyMatch(entry -> entry.name().equals("journal"));
     publishStates(false);
     if (SecretFile.isReadableByOthers(keyFile(config))) {
-      LOG.warn("Cluster key is readable by other users; run chmod 600 on it file={}", keyFile(config));
+      LOG.warn(
+          "Cluster key is readable by other users; run chmod 600 on it file={}", keyFile(config));
     }
     for (var entry : deploymentConfig.entries()) {
       // The catalog needs no key and is deployed first, so it can show whether one existed.

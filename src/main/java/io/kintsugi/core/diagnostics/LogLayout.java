@@ -1,6 +1,5 @@
 package io.kintsugi.core.diagnostics;
 
-import java.util.Set;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
@@ -8,6 +7,7 @@ import ch.qos.logback.core.LayoutBase;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 

@@ -1,43 +1,28 @@
 package io.kintsugi.origin.health;
 
 import io.kintsugi.core.Pure;
-import java.util.Locale;
 
-/// Immutable sliding-window state of a circuit breaker. It opens when at least half of the recent
-/// calls were slow or failed, and closes after [#TRIALS] successful trial calls.
+/// The recent outcomes of a circuit breaker's calls, which decide whether to trip it. It trips when
+/// at least half of them were slow or failed, or when any of the [#TRIALS] calls after an open
+/// period was.
 ///
 /// @param outcomes two bits per call, with the newest in the lowest bits
-/// @param openUntilMillis when an open breaker admits its first trial call
+/// @param onTrial whether the window started after an open period and has too few successes yet
 @Pure
-record CircuitBreakerWindow(
-    State state,
-    long outcomes,
-    int calls,
-    long openUntilMillis,
-    int activeTrials,
-    int successfulTrials) {
-  static final CircuitBreakerWindow CLOSED = new CircuitBreakerWindow(State.CLOSED, 0, 0, 0, 0, 0);
+record CircuitBreakerWindow(long outcomes, int calls, boolean onTrial) {
+  static final CircuitBreakerWindow EMPTY = new CircuitBreakerWindow(0, 0, false);
+  static final CircuitBreakerWindow ON_TRIAL = new CircuitBreakerWindow(0, 0, true);
 
   static final int WINDOW_SIZE = 20;
 
   /// The failure rate is ignored below this number of calls.
   private static final int MIN_CALLS = 10;
 
-  /// While half-open, both the concurrency limit and the successes needed to close.
+  /// Both the concurrency limit of a trial and the successes that end it.
   static final int TRIALS = 3;
 
   private static final int OUTCOME_BITS = 2;
   private static final int OUTCOME_MASK = 3;
-
-  enum State {
-    CLOSED,
-    OPEN,
-    HALF_OPEN;
-
-    String label() {
-      return name().toLowerCase(Locale.ROOT).replace('_', '-');
-    }
-  }
 
   enum Outcome {
     SUCCESS(1),
@@ -51,83 +36,19 @@ record CircuitBreakerWindow(
     }
   }
 
-  /// Whether a call may proceed, and the resulting state.
-  record Admission(boolean admitted, CircuitBreakerWindow window) {}
-
-  Admission admit(long nowMillis) {
-    return switch (state) {
-      case CLOSED -> new Admission(true, this);
-      case OPEN ->
-          nowMillis < openUntilMillis
-              ? new Admission(false, this)
-              : new Admission(
-                  true, new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, openUntilMillis, 1, 0));
-      case HALF_OPEN ->
-          activeTrials >= TRIALS
-              ? new Admission(false, this)
-              : new Admission(
-                  true,
-                  new CircuitBreakerWindow(
-                      state, outcomes, calls, openUntilMillis, activeTrials + 1, successfulTrials));
-    };
-  }
-
-  /// Releases the trial slot of an admitted call without recording an outcome.
-  CircuitBreakerWindow onCallEnded() {
-    return state == State.HALF_OPEN
-        ? new CircuitBreakerWindow(
-            state,
-            outcomes,
-            calls,
-            openUntilMillis,
-            Math.max(0, activeTrials - 1),
-            successfulTrials)
-        : this;
-  }
-
-  /// Records the outcome of an operation.
-  ///
-  /// @param openMillis how long the breaker stays open if this outcome opens it
-  CircuitBreakerWindow recordOutcome(Outcome outcome, long nowMillis, long openMillis) {
+  CircuitBreakerWindow add(Outcome outcome) {
     long newOutcomes =
         ((outcomes << OUTCOME_BITS) | outcome.code) & ((1L << (OUTCOME_BITS * WINDOW_SIZE)) - 1);
-    int newCalls = Math.min(WINDOW_SIZE, calls + 1);
-    var next =
-        new CircuitBreakerWindow(
-            state, newOutcomes, newCalls, openUntilMillis, activeTrials, successfulTrials);
-    return switch (state) {
-      case OPEN -> next;
-      case CLOSED -> next.exceedsThreshold() ? next.open(nowMillis, openMillis) : next;
-      case HALF_OPEN ->
-          switch (outcome) {
-            case FAILED, SLOW -> next.open(nowMillis, openMillis);
-            case SUCCESS ->
-                successfulTrials + 1 >= TRIALS
-                    ? CLOSED
-                    : new CircuitBreakerWindow(
-                        state,
-                        newOutcomes,
-                        newCalls,
-                        openUntilMillis,
-                        activeTrials,
-                        successfulTrials + 1);
-          };
-    };
+    return new CircuitBreakerWindow(newOutcomes, Math.min(WINDOW_SIZE, calls + 1), onTrial);
   }
 
-  CircuitBreakerWindow open(long nowMillis, long openMillis) {
-    return new CircuitBreakerWindow(State.OPEN, outcomes, calls, nowMillis + openMillis, 0, 0);
+  boolean shouldTrip() {
+    int bad = count(Outcome.SLOW) + count(Outcome.FAILED);
+    return onTrial ? bad > 0 : calls >= MIN_CALLS && 2 * bad >= calls;
   }
 
-  /// Allows trial calls after a successful probe.
-  CircuitBreakerWindow halfOpen() {
-    return state == State.OPEN
-        ? new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, openUntilMillis, 0, 0)
-        : this;
-  }
-
-  private boolean exceedsThreshold() {
-    return calls >= MIN_CALLS && 2 * (count(Outcome.SLOW) + count(Outcome.FAILED)) >= calls;
+  boolean hasPassedTrial() {
+    return onTrial && calls >= TRIALS && !shouldTrip();
   }
 
   int count(Outcome outcome) {

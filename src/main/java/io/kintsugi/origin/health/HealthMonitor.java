@@ -1,6 +1,5 @@
 package io.kintsugi.origin.health;
 
-import java.util.Objects;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
@@ -12,6 +11,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -199,10 +199,7 @@ public final class HealthMonitor {
     if (reportedStatus != previous) {
       transitions.add(
           new HealthTransition(
-              env.clock().instant(),
-              previous,
-              reportedStatus,
-              transitionReason(degradedReason)));
+              env.clock().instant(), previous, reportedStatus, transitionReason(degradedReason)));
       if (transitions.size() > MAX_TRANSITIONS) {
         transitions.remove();
       }

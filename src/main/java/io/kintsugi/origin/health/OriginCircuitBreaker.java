@@ -8,22 +8,23 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.circuitbreaker.CircuitBreaker;
 import io.vertx.circuitbreaker.CircuitBreakerOptions;
 import io.vertx.circuitbreaker.CircuitBreakerState;
-import io.vertx.circuitbreaker.OpenCircuitException;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Rejects one type of operation on a failing or slow origin, so that callers fail over
-/// immediately. A Vert.x circuit breaker counts consecutive failures; a [CircuitBreakerWindow]
-/// tracks rates and trial calls.
+/// immediately.
+///
+/// The Vert.x breaker alone knows whether calls are rejected, and for how long. It opens after
+/// consecutive failures, or when the [CircuitBreakerWindow] trips it. Vert.x would close after one
+/// trial call even if that was slow, so a closed breaker takes over when its open period ends and
+/// the window judges the first calls strictly. That phase is reported as half-open.
 final class OriginCircuitBreaker {
   private static final int MAX_FAILURES = 5;
   private static final Duration OPEN_DURATION = Duration.ofSeconds(2);
-
-  /// Slightly longer, so that the Vert.x breaker is half-open by then.
-  private static final long WINDOW_OPEN_MILLIS = OPEN_DURATION.toMillis() + 100;
 
   private final Vertx vertx;
   private final RuntimeEnvironment env;
@@ -31,7 +32,8 @@ final class OriginCircuitBreaker {
   private final IoOperationType operation;
   private final Duration slowThreshold;
   private CircuitBreaker circuit;
-  private CircuitBreakerWindow window = CircuitBreakerWindow.CLOSED;
+  private CircuitBreakerWindow window = CircuitBreakerWindow.EMPTY;
+  private int activeTrials;
 
   /// The last failure attributed to the origin. Failures caused by callers do not count.
   private @Nullable KintsugiException lastOriginFailure;
@@ -41,6 +43,7 @@ final class OriginCircuitBreaker {
 
   private long rejected;
   private long openings;
+  private Instant openedAt = Instant.EPOCH;
 
   OriginCircuitBreaker(
       Vertx vertx,
@@ -63,8 +66,29 @@ final class OriginCircuitBreaker {
             .setTimeout(-1)
             .setResetTimeout(OPEN_DURATION.toMillis())
             .setNotificationAddress(null);
-    return CircuitBreaker.create(originId + "-" + operation.label(), vertx, options)
-        .failurePolicy(response -> response.failed() && response.cause() == lastOriginFailure);
+    var created = CircuitBreaker.create(originId + "-" + operation.label(), vertx, options);
+    // A replaced breaker still has its timer and its calls in progress.
+    return created
+        .failurePolicy(response -> response.failed() && response.cause() == lastOriginFailure)
+        .openHandler(_ -> {
+          if (created.equals(circuit)) {
+            openings++;
+            openedAt = env.clock().instant();
+          }
+        })
+        .halfOpenHandler(_ -> {
+          if (created.equals(circuit)) {
+            startTrial();
+          }
+        });
+  }
+
+  /// Replaces the Vert.x breaker, because one that is still open cannot be reset.
+  private void startTrial() {
+    circuit.close();
+    circuit = newCircuit();
+    window = CircuitBreakerWindow.ON_TRIAL;
+    activeTrials = 0;
   }
 
   <T> Future<T> execute(Supplier<Future<T>> task) {
@@ -72,23 +96,21 @@ final class OriginCircuitBreaker {
       // Placement prefers other origins, so this write has no alternative.
       return task.get();
     }
-    var admission = window.admit(nowMillis());
-    window = admission.window();
-    if (!admission.admitted()) {
+    if (isOpen() || (window.onTrial() && activeTrials >= CircuitBreakerWindow.TRIALS)) {
       return reject();
+    }
+    if (window.onTrial()) {
+      activeTrials++;
     }
     return circuit
         .execute(task)
-        .onComplete(result -> {
-          window = window.onCallEnded();
-          syncWindowWithCircuit();
+        .andThen(result -> {
+          activeTrials = Math.max(0, activeTrials - 1);
           if (result.succeeded() && operation == IoOperationType.LIST) {
             // Other operation types report their own latency.
             recordOutcome(CircuitBreakerWindow.Outcome.SUCCESS);
           }
-        })
-        .recover(
-            cause -> cause instanceof OpenCircuitException ? reject() : Future.failedFuture(cause));
+        });
   }
 
   private <T> Future<T> reject() {
@@ -115,27 +137,18 @@ final class OriginCircuitBreaker {
   }
 
   private void recordOutcome(CircuitBreakerWindow.Outcome outcome) {
-    boolean wasOpen = window.state() == CircuitBreakerWindow.State.OPEN;
-    if (window.state() == CircuitBreakerWindow.State.CLOSED) {
+    if (isClosed()) {
       onlySlow = window.count(CircuitBreakerWindow.Outcome.FAILED) == 0;
     }
     onlySlow = onlySlow && outcome != CircuitBreakerWindow.Outcome.FAILED;
-    window = window.recordOutcome(outcome, nowMillis(), WINDOW_OPEN_MILLIS);
-    if (!wasOpen && window.state() == CircuitBreakerWindow.State.OPEN) {
-      openings++;
-      if (circuit.state() != CircuitBreakerState.OPEN) {
-        circuit.open();
-      }
+    window = window.add(outcome);
+    if (isOpen()) {
+      return;
     }
-    syncWindowWithCircuit();
-  }
-
-  /// Opens the window if the Vert.x breaker has opened.
-  private void syncWindowWithCircuit() {
-    if (window.state() != CircuitBreakerWindow.State.OPEN
-        && circuit.state() == CircuitBreakerState.OPEN) {
-      window = window.open(nowMillis(), WINDOW_OPEN_MILLIS);
-      openings++;
+    if (window.shouldTrip()) {
+      circuit.open();
+    } else if (window.hasPassedTrial()) {
+      window = CircuitBreakerWindow.EMPTY;
     }
   }
 
@@ -144,36 +157,32 @@ final class OriginCircuitBreaker {
   ///
   /// @param recovered whether the origin just became healthy, which ends the open period early
   void onProbeSucceeded(long nanos, boolean recovered) {
-    if (window.state() == CircuitBreakerWindow.State.OPEN
-        && (recovered || nowMillis() >= window.openUntilMillis())) {
-      window = window.halfOpen();
-      // An open Vert.x breaker cannot be reset, so replace it.
-      circuit.close();
-      circuit = newCircuit();
+    if (recovered && isOpen()) {
+      startTrial();
     }
-    if (window.state() == CircuitBreakerWindow.State.HALF_OPEN) {
+    if (window.onTrial() && !isOpen()) {
       recordLatency(nanos);
     }
   }
 
-  boolean isClosed() {
-    return window.state() == CircuitBreakerWindow.State.CLOSED;
+  private boolean isOpen() {
+    return circuit.state() != CircuitBreakerState.CLOSED;
   }
 
-  private long nowMillis() {
-    return env.nanos() / 1_000_000;
+  boolean isClosed() {
+    return !isOpen() && !window.onTrial();
   }
 
   OriginHealthContract.BreakerStats stats() {
-    boolean open = window.state() == CircuitBreakerWindow.State.OPEN;
+    var admitting = window.onTrial() ? "half-open" : "closed";
     return new OriginHealthContract.BreakerStats(
         operation.label(),
-        window.state().label(),
+        isOpen() ? "open" : admitting,
         window.calls(),
         window.count(CircuitBreakerWindow.Outcome.FAILED),
         window.count(CircuitBreakerWindow.Outcome.SLOW),
         rejected,
         openings,
-        open ? env.clock().instant().plusMillis(window.openUntilMillis() - nowMillis()) : null);
+        isOpen() ? openedAt.plus(OPEN_DURATION) : null);
   }
 }

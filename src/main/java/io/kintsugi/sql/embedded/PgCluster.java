@@ -60,7 +60,10 @@ final class PgCluster {
           return state;
         }
         case PostmasterState.Stale(var reason) -> {
-          LOG.info("Invalidating stale postmaster.pid directory={} reason={}", home.databaseDir(), reason);
+          LOG.info(
+              "Invalidating stale postmaster.pid directory={} reason={}",
+              home.databaseDir(),
+              reason);
           PostmasterState.invalidatePid(home.databaseDir());
           return state;
         }

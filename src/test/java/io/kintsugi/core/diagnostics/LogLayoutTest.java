@@ -69,7 +69,13 @@ class LogLayoutTest {
     var line =
         logJson(
             "Origin {} \\{} origin={} cause=\"{}\" failures={} bucket={} ids={} reason={}",
-            "failed", "nas", cause, 3, "photos", new int[] {1, 2}, null);
+            "failed",
+            "nas",
+            cause,
+            3,
+            "photos",
+            new int[] {1, 2},
+            null);
     assertThat(line.getMap())
         .containsEntry("origin", "nas")
         .containsEntry("cause", cause)
