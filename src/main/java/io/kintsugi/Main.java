@@ -1,11 +1,10 @@
 package io.kintsugi;
 
 import io.kintsugi.config.AnalyticsOptions;
-import io.kintsugi.config.CertsCommand;
+import io.kintsugi.config.NodeCommands;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.NodeOptions;
-import io.kintsugi.config.ServeOptions;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -40,25 +39,21 @@ public final class Main {
   private static int run(String[] args) throws InterruptedException {
     var command = args.length == 0 || args[0].startsWith("-") ? "" : args[0];
     if (command.equals("certs")) {
-      return new CommandLine(new CertsCommand()).execute(Arrays.copyOfRange(args, 1, args.length));
+      return NodeCommands.parser(command).execute(Arrays.copyOfRange(args, 1, args.length));
     }
     if (command.equals("control") || command.equals("worker")) {
       return runAnalytics(command, Arrays.copyOfRange(args, 1, args.length));
     }
     boolean checkOnly = command.equals("config");
     if (checkOnly && (args.length == 1 || !args[1].equals("check"))) {
-      System.err.println("Usage: kintsugi config check [the options and disks of serve]");
-      return 2;
+      boolean helpRequested = args.length > 1 && (args[1].equals("--help") || args[1].equals("-h"));
+      NodeCommands.parser(NodeCommands.CONFIG_CHECK).usage(helpRequested ? System.out : System.err);
+      return helpRequested ? 0 : 2;
     }
-    var options = checkOnly || command.equals("serve") ? new ServeOptions() : new NodeOptions();
-    var commandLine = new CommandLine(options);
-    if (checkOnly) {
-      commandLine
-          .setCommandName("kintsugi config check")
-          .getCommandSpec()
-          .usageMessage()
-          .description("Validates the settings of serve without starting a node.");
-    }
+    var commandLine =
+        NodeCommands.parser(
+            checkOnly ? NodeCommands.CONFIG_CHECK : command.equals("serve") ? "serve" : "dev");
+    NodeOptions options = commandLine.getCommand();
     int commandWords = checkOnly ? 2 : command.equals("serve") || command.equals("dev") ? 1 : 0;
     try {
       commandLine.parseArgs(Arrays.copyOfRange(args, commandWords, args.length));
@@ -94,9 +89,9 @@ public final class Main {
   }
 
   private static int runAnalytics(String role, String[] args) throws InterruptedException {
-    var options = new AnalyticsOptions();
+    var commandLine = NodeCommands.parser(role);
+    AnalyticsOptions options = commandLine.getCommand();
     try {
-      var commandLine = new CommandLine(options).setCommandName("kintsugi " + role);
       if (CommandLine.printHelpIfRequested(commandLine.parseArgs(args))) {
         return 0;
       }

@@ -180,6 +180,20 @@ public final class AdminApiClient {
     }
   }
 
+  /// Lists several invalid fields on a line each.
+  private static String describe(JsonNode error, String code) {
+    var fields = error.path("details").path("fields");
+    if (fields.size() < 2) {
+      return error.path("message").asText() + " (" + code + ")";
+    }
+    var text = new StringBuilder("Invalid request parameters (" + code + ")");
+    for (var field : fields) {
+      text.append(
+          "\n  %s %s".formatted(field.path("field").asText(), field.path("error").asText()));
+    }
+    return text.toString();
+  }
+
   private CliException toException(String operation, HttpResponse<String> response) {
     try {
       var tree = JsonTreeParser.parse(response.body());
@@ -188,8 +202,10 @@ public final class AdminApiClient {
         var hint = tree.path("details").path("hint").asText("");
         if (response.statusCode() == UNAUTHORIZED && connection.token() == null) {
           hint = "No token was sent. Set KINTSUGI_TOKEN, --token-file or --profile.";
+        } else if (tree.path("details").hasNonNull("expires_at")) {
+          hint = "The token expired at " + tree.path("details").path("expires_at").asText() + ".";
         }
-        var text = tree.get("message").asText() + " (" + code + ")";
+        var text = describe(tree, code);
         return new CliException(code, hint.isEmpty() ? text : text + "\n" + hint);
       }
     } catch (IOException e) {

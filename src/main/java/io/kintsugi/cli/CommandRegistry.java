@@ -13,6 +13,7 @@ import io.kintsugi.cli.command.ExplainCommand;
 import io.kintsugi.cli.command.GcCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
+import io.kintsugi.cli.command.HelpCommand;
 import io.kintsugi.cli.command.KeysCommand;
 import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
@@ -85,7 +86,8 @@ final class CommandRegistry {
           RestoreCommand.class,
           ProfilesCommand.class,
           CompletionCommand.class,
-          DemoCommand.class);
+          DemoCommand.class,
+          HelpCommand.class);
 
   private CommandRegistry() {}
 
@@ -98,6 +100,7 @@ final class CommandRegistry {
         named.add(command);
       }
     }
-    return named.isEmpty() || args.contains("--help") || args.contains("-h") ? COMMANDS : named;
+    boolean help = args.contains("--help") || args.contains("-h") || args.contains("help");
+    return named.isEmpty() || help ? COMMANDS : named;
   }
 }

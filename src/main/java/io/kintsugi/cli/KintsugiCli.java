@@ -3,6 +3,7 @@ package io.kintsugi.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.BuildVersion;
 import io.kintsugi.cli.connection.ConnectionOptions;
+import io.kintsugi.config.NodeCommands;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
@@ -14,9 +15,13 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.UnmatchedArgumentException;
 
 /// Entry point of the `kintsugi` command: global options, output streams and exit codes.
 @Command(
@@ -26,12 +31,9 @@ import picocli.CommandLine.ScopeType;
     version = "kintsugi " + BuildVersion.TEXT,
     synopsisSubcommandLabel = "COMMAND",
     description = "Manages a Kintsugi self-healing object storage node.",
-    commandListHeading =
-        "%nCommands:%n  dev              Runs a development node in the foreground.%n"
-            + "  serve            Runs a production node in the foreground.%n"
-            + "  config check     Validates the settings of serve.%n",
     exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"})
+    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"},
+    footer = "%nRun 'kintsugi help COMMAND [SUBCOMMAND]' for the options of a command.")
 public final class KintsugiCli implements Callable<Integer> {
   public static final int EXIT_OK = 0;
   public static final int EXIT_FAILED = 1;
@@ -48,7 +50,7 @@ public final class KintsugiCli implements Callable<Integer> {
       names = "--url",
       scope = ScopeType.INHERIT,
       paramLabel = "URL",
-      description = "REST address of the node (KINTSUGI_URL), default http://127.0.0.1:9000.")
+      description = {"REST address of the node (KINTSUGI_URL).", "Default: http://127.0.0.1:9000."})
   private @Nullable String url;
 
   @Option(
@@ -125,7 +127,28 @@ public final class KintsugiCli implements Callable<Integer> {
     // An object key may start with "@".
     commandLine.setExpandAtFiles(false);
     commandLine.setExecutionExceptionHandler((failure, _, _) -> report(failure));
+    commandLine.setParameterExceptionHandler((failure, _) -> reportUsageError(failure));
+    commandLine
+        .getHelpSectionMap()
+        .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, KintsugiCli::listNodeCommands);
     return commandLine;
+  }
+
+  private static String listNodeCommands(Help help) {
+    return "%nServer commands:%n%s%nClient commands:%n"
+        .formatted(help.createTextTable(NodeCommands.descriptions()));
+  }
+
+  /// Points to the help instead of printing it, which would scroll the error out of view.
+  private int reportUsageError(ParameterException failure) {
+    var command = failure.getCommandLine();
+    err.println("kintsugi: " + failure.getMessage());
+    boolean suggested = UnmatchedArgumentException.printSuggestions(failure, err);
+    if (!suggested && command.getParent() != null) {
+      err.print(command.getHelp().commandList());
+    }
+    err.println("Run '" + command.getCommandSpec().qualifiedName() + " --help' for usage.");
+    return EXIT_USAGE;
   }
 
   private int report(Exception failure) {

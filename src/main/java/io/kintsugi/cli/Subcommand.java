@@ -1,10 +1,13 @@
 package io.kintsugi.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.output.FieldPrinter;
 import io.kintsugi.cli.output.TextTable;
 import java.io.PrintStream;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
@@ -14,6 +17,10 @@ public abstract class Subcommand {
 
   protected final KintsugiCli root() {
     return (KintsugiCli) Objects.requireNonNull(spec).root().userObject();
+  }
+
+  protected final CommandLine rootParser() {
+    return Objects.requireNonNull(spec).root().commandLine();
   }
 
   protected final AdminApiClient api() {
@@ -28,14 +35,11 @@ public abstract class Subcommand {
     return root().err();
   }
 
-  /// Prints the fields of a response as a two-column table.
-  protected final int printFields(JsonNode data) {
-    var table = new TextTable("FIELD", "VALUE");
-    for (var field : data.properties()) {
-      var value = field.getValue();
-      table.row(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
-    }
-    return printTable(data, table);
+  /// Prints the fields of a response, or the response itself if `--json` is set.
+  ///
+  /// @param omitted the fields to leave out of the text, such as duplicates
+  protected final int printFields(JsonNode data, String... omitted) {
+    return root().print(data, () -> FieldPrinter.print(out(), data, Set.of(omitted)));
   }
 
   /// Prints a line of text, or `data` if `--json` is set.
@@ -46,5 +50,10 @@ public abstract class Subcommand {
   /// Prints `table`, or `data` if `--json` is set.
   protected final int printTable(JsonNode data, TextTable table) {
     return root().print(data, () -> table.print(out(), ""));
+  }
+
+  /// Like [#printTable(JsonNode, TextTable)], but prints `emptyMessage` if the table has no rows.
+  protected final int printTable(JsonNode data, TextTable table, String emptyMessage) {
+    return table.isEmpty() ? printMessage(data, emptyMessage) : printTable(data, table);
   }
 }

@@ -18,8 +18,9 @@ import picocli.CommandLine.Option;
 /// The settings of `kintsugi control` and `kintsugi worker`.
 @Command(
     mixinStandardHelpOptions = true,
-    description =
-        "Runs analytics alone, without PostgreSQL or origins. Needs KINTSUGI_ADMIN_TOKEN.")
+    footer =
+        "%nAnalytics needs neither PostgreSQL nor origins. Set KINTSUGI_ADMIN_TOKEN to the same"
+            + " value for the control and all workers.")
 public final class AnalyticsOptions {
   private static final int CONTROL_PORT = 8080;
   private static final int MEMBERSHIP_PORT_OFFSET = 1_000;
@@ -98,7 +99,10 @@ public final class AnalyticsOptions {
               + " derived from the token.")
   private @Nullable String clusterCerts;
 
-  @Option(names = "--peer-timeout", description = "KINTSUGI_PEER_TIMEOUT, default 2s.")
+  @Option(
+      names = "--peer-timeout",
+      description =
+          "Silence after which another process is unreachable (KINTSUGI_PEER_TIMEOUT), default 2s.")
   private @Nullable String peerTimeout;
 
   @Option(

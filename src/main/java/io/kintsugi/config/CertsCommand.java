@@ -12,9 +12,8 @@ import picocli.CommandLine.Spec;
 
 /// `kintsugi certs`: issues the certificates of cluster nodes. It needs no running node.
 @Command(
-    name = "kintsugi certs",
-    description =
-        "Issues the certificates with which cluster nodes authenticate each other. Run it again"
+    footer =
+        "%nCluster nodes authenticate each other with these certificates. Run the command again"
             + " with the same directory to add or renew nodes.")
 public final class CertsCommand implements Callable<Integer> {
   @Parameters(

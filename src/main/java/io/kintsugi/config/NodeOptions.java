@@ -23,12 +23,9 @@ import picocli.CommandLine.Option;
 /// Command-line options of `kintsugi dev`. [#resolve] merges them into a [NodeConfig]: flags
 /// override environment variables, which override `kintsugi.toml`.
 @Command(
-    name = "kintsugi dev",
     sortOptions = false,
     mixinStandardHelpOptions = true,
-    version = "kintsugi " + BuildVersion.TEXT,
-    description =
-        "Runs a development node in the foreground, with an embedded database and local origins.")
+    version = "kintsugi " + BuildVersion.TEXT)
 public sealed class NodeOptions permits ServeOptions {
   private static final long BYTES_PER_GB = 1_000_000_000;
   private static final long BYTES_PER_MB = 1_000_000;

@@ -10,9 +10,7 @@ import picocli.CommandLine.Parameters;
 
 /// Command-line options of `kintsugi serve` and `kintsugi config check`: those of `dev`, with
 /// production defaults, plus the disks.
-@Command(
-    name = "kintsugi serve",
-    description = "Runs a production node in the foreground, with TLS and access control.")
+@Command
 public final class ServeOptions extends NodeOptions {
   private static final int MAX_ID_LENGTH = 63;
 

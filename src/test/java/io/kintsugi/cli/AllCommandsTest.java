@@ -105,6 +105,9 @@ class AllCommandsTest {
     if (argument.type().isEnum()) {
       return argument.type().getEnumConstants()[0].toString();
     }
+    if (argument.paramLabel().equals("BUCKET/KEY")) {
+      return "b/k";
+    }
     return argument.typeInfo().isMap() ? "a=1" : "1";
   }
 

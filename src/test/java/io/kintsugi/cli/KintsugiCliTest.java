@@ -312,7 +312,8 @@ class KintsugiCliTest {
 
   @Test
   void commandsQuotedInMessagesAreValid() throws Exception {
-    var quoted = Pattern.compile("'(?:bin/)?kintsugi (?!dev|serve|config|certs)([^'\"\n]+)'");
+    var quoted =
+        Pattern.compile("'(?:bin/)?kintsugi (?!dev|serve|config|certs|help COMMAND)([^'\"\n]+)'");
     var commands = new ArrayList<String>();
     try (var paths = Files.walk(Path.of("src/main/java"))) {
       for (var path : paths.filter(Files::isRegularFile).toList()) {
@@ -399,5 +400,144 @@ class KintsugiCliTest {
         .isEqualTo(AdminApiClient.readTree(repaired.body()));
     var lost = ended.formatted("{\"status\":\"unrecoverable\"}");
     assertThat(runWithData(lost, "trees", "verify", "a", "--watch").code()).isEqualTo(3);
+  }
+
+  @Test
+  void helpListsAndDescribesEveryServerCommandOfTheLauncher() throws Exception {
+    var launcher =
+        Pattern.compile("(?m)^  (.*\\bserve\\b.*)\\)$")
+            .matcher(Files.readString(Path.of("bin/kintsugi")));
+    assertThat(launcher.find()).isTrue();
+    var overview = run("--help").out();
+    assertThat(run("help").out()).isEqualTo(overview);
+    for (var name : launcher.group(1).split(" \\| ", -1)) {
+      assertThat(overview).containsPattern("(?m)^ +" + name + " ");
+      assertThat(run("help", name).out())
+          .startsWith("Usage: kintsugi " + name)
+          .doesNotContain("--json");
+    }
+  }
+
+  @Test
+  void helpDescribesCommandsAndSubcommands() {
+    assertThat(run("help", "scan").out()).isEqualTo(run("scan", "--help").out());
+    assertThat(run("help", "scan", "start").out()).contains("Usage: kintsugi scan start", "--mode");
+    assertThat(run("help", "config", "check").out()).contains("kintsugi config check", "--tls");
+    assertThat(run("help", "scan", "nonsense").code()).isEqualTo(2);
+  }
+
+  @Test
+  void usageErrorPointsToTheHelp() {
+    assertThat(run("origins", "show").err().lines())
+        .containsExactly(
+            "kintsugi: Missing required parameter: 'ORIGIN'",
+            "Run 'kintsugi origins show --help' for usage.");
+    assertThat(run("scan").err()).contains("Starts a scan.");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"heal request", "explain", "trees file"})
+  void objectIsNamedWithOneArgumentOrTwo(String command) throws Exception {
+    try (var node = RecordingServer.http(200, "{}")) {
+      var environment = Map.of("KINTSUGI_URL", node.url());
+      for (var object : List.of("photos/2026/a.jpg", "photos 2026/a.jpg")) {
+        assertThat(CliResult.run(environment, (command + " " + object).split(" ", -1)).code())
+            .isZero();
+      }
+      for (var object : List.of("photos", "photos/", "/a.jpg", "photos/2026 a.jpg")) {
+        assertThat(CliResult.run(environment, (command + " " + object).split(" ", -1)).code())
+            .isEqualTo(2);
+      }
+      assertThat(node.requests).hasSize(2).containsOnly(node.requests.getFirst());
+      assertThat(node.requests.getFirst().toString())
+          .contains("photos")
+          .doesNotContain("photos/2026");
+    }
+  }
+
+  @Test
+  void metricsHaveUnitsAndFewDecimals() throws Exception {
+    var metrics =
+        """
+        {"system": {"memory_used_bytes": 2845798400, "uptime_seconds": 684, "usage_percent": 69.5210191483,
+                    "avg_latency_ms": 238.88888888888889, "cpu_usage_ratio": 0.30434782608695654}}
+        """;
+    assertThat(
+            runWithData(metrics, "metrics", "show")
+                .out()
+                .lines()
+                .skip(1)
+                .map(line -> line.split(" +", 3)[2]))
+        .containsExactly("2.8 GB", "11m24s", "69.5 %", "238.89 ms", "0.304");
+  }
+
+  @Test
+  void fieldsArePrintedWithoutJsonSyntax() throws Exception {
+    var bucket =
+        """
+        {"layout": {"k": 6, "m": 2}, "warning": null, "verify": "30d", "verify_seconds": 2592000.0,
+         "threshold": 0.99995, "mapping": {"critical": "High"}, "origins": ["a", "b"],
+         "copies": [{"origin": "nas", "size": 3000}]}
+        """;
+    assertThat(runWithData(bucket, "buckets", "show", "b").out().replaceAll(" +", " ").lines())
+        .containsExactly(
+            "FIELD VALUE",
+            "layout 6+2",
+            "warning -",
+            "verify 30d",
+            "threshold 0.99995",
+            "mapping.critical High",
+            "origins a, b",
+            "",
+            "copies:",
+            " ORIGIN SIZE",
+            " nas 3.0 kB");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "buckets",
+        "trees",
+        "silences",
+        "channels",
+        "scan list",
+        "heal list",
+        "origins outages",
+        "profiles",
+        "keys",
+        "tokens",
+        "durability",
+        "metrics history up"
+      })
+  void emptyListIsDescribedInWords(String command) throws Exception {
+    assertThat(runWithData("{}", command.split(" ", -1)).out()).startsWith("No ").hasLineCount(1);
+  }
+
+  @Test
+  void backupDescribesItsContentWithoutTableNames(@TempDir Path directory) throws Exception {
+    var backup =
+        """
+        {"content": "x", "tables": [{"table": "access.app_user", "rows": 2}, {"table": "access.bootstrap", "rows": 1},
+          {"table": "analytics.history_0", "rows": 3}, {"table": "analytics.history_1", "rows": 4}]}
+        """;
+    assertThat(runWithData(backup, "backup", directory.resolve("file").toString()).out())
+        .containsPattern("Users +2\\nHourly metric values +7\\nSaved");
+  }
+
+  @Test
+  void printsEveryInvalidField() throws Exception {
+    var error =
+        """
+        {"code": "VALIDATION_ERROR", "message": "a is bad", "details": {"fields": [
+          {"field": "a", "error": "is bad"}, {"field": "b", "error": "is missing"}]}}
+        """;
+    assertThat(runWithResponse(400, error, "pool").err()).contains("a is bad", "b is missing");
+  }
+
+  @Test
+  void missingFileIsReportedWithoutExceptionName() {
+    assertThat(run("restore", "/no/such").err())
+        .isEqualToIgnoringNewLines("kintsugi: cannot read /no/such: no such file or directory");
   }
 }

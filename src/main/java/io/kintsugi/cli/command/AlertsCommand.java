@@ -76,7 +76,7 @@ public final class AlertsCommand extends Subcommand implements Callable<Integer>
   int list(@Mixin AlertFilter filter) {
     var data = api().get(PATH + filter.toQuery());
     if (data.path("alerts").isEmpty()) {
-      return printMessage(data, "No alerts.");
+      return printMessage(data, filter.state.equals("firing") ? "No firing alerts." : "No alerts.");
     }
     var table = new TextTable("ALERT", "SEVERITY", "STATE", "SINCE", "TITLE");
     for (var alert : data.path("alerts")) {
@@ -111,8 +111,7 @@ public final class AlertsCommand extends Subcommand implements Callable<Integer>
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an alert and what to do about it.")
   int show(@Parameters(paramLabel = "ALERT") String id) {
-    var data = api().get(alertPath(id));
-    return printTable(data, MonitoringOutput.fields(data));
+    return printFields(api().get(alertPath(id)));
   }
 
   @Command(

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.PrivateFiles;
 import io.kintsugi.cli.Subcommand;
-import io.kintsugi.cli.output.TextTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,14 +41,14 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
     try {
       PrivateFiles.write(file, content);
     } catch (IOException e) {
-      throw new CliException("FAILED", "cannot write " + file + ": " + e, e);
+      throw CliException.fileError("FAILED", "write", file, e);
     }
     data.put("file", file.toString()).remove("content");
     return root()
         .print(
             data,
             () -> {
-              TextTable.ofObjects(data.path("tables")).print(out(), "");
+              BackupSummary.table(data.path("tables")).print(out(), "");
               for (var schema : data.path("skipped_schemas")) {
                 out()
                     .println(

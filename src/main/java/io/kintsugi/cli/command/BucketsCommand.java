@@ -59,7 +59,7 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
 
   @Command(mixinStandardHelpOptions = true, description = "Removes an empty bucket.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
-    return printMessage(api().delete(bucketPath(name)), "removed bucket " + name);
+    return printMessage(api().delete(bucketPath(name)), "Removed bucket " + name);
   }
 
   private int put(String name, JsonNode body) {
@@ -82,7 +82,7 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
           bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
           bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
     }
-    return printTable(data, table);
+    return printTable(data, table, "No buckets. Create one with 'buckets add'.");
   }
 
   /// The options of `add` and `set`.
@@ -106,7 +106,8 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
 
     @Option(
         names = "--on-shortage",
-        description = "degrade or refuse writes when too few origins are available.")
+        description =
+            "When too few origins are available: degrade (use fewer data shards) or refuse.")
     private @Nullable String onShortage;
 
     JsonNode toJson() {

@@ -95,8 +95,7 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
 
     ObjectNode toJson() {
       if (endpoint != null && endpointFile != null) {
-        throw new CliException(
-            "INVALID_REQUEST", "--endpoint and --endpoint-file exclude each other");
+        throw new CliException("USAGE", "--endpoint and --endpoint-file exclude each other");
       }
       var body =
           AdminApiClient.object()
@@ -120,8 +119,7 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
       try {
         return Files.readString(file).strip();
       } catch (IOException e) {
-        throw new CliException(
-            "INVALID_REQUEST", "cannot read " + file + ": " + e.getClass().getSimpleName(), e);
+        throw CliException.fileError("USAGE", "read", file, e);
       }
     }
   }
@@ -148,13 +146,13 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
           channel.path("failed").asText(),
           MonitoringOutput.text(channel, "last_error"));
     }
-    return printTable(data, table);
+    return printTable(
+        data, table, "No channels, so alerts notify no one. Add one with 'channels add'.");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows a channel.")
   int show(@Parameters(paramLabel = "CHANNEL") String name) {
-    var data = api().get(channelPath(name));
-    return printTable(data, MonitoringOutput.fields(data));
+    return printFields(api().get(channelPath(name)));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Creates a channel. Requires --type.")

@@ -3,9 +3,7 @@ package io.kintsugi.cli.command;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
-import io.kintsugi.config.CertsCommand;
-import io.kintsugi.config.NodeOptions;
-import io.kintsugi.config.ServeOptions;
+import io.kintsugi.config.NodeCommands;
 import java.util.concurrent.Callable;
 import picocli.AutoComplete;
 import picocli.CommandLine;
@@ -29,10 +27,15 @@ public final class CompletionCommand extends Subcommand implements Callable<Inte
 
   /// Adds the commands that the launcher passes to the server's entry point.
   private static CommandLine withNodeCommands(CommandLine root) {
-    var config = new CommandLine(CommandSpec.create()).addSubcommand("check", new ServeOptions());
-    return root.addSubcommand("dev", new NodeOptions())
-        .addSubcommand("serve", new ServeOptions())
-        .addSubcommand("certs", new CertsCommand())
-        .addSubcommand("config", config);
+    for (var name : NodeCommands.descriptions().keySet()) {
+      var parser = NodeCommands.parser(name);
+      if (name.equals(NodeCommands.CONFIG_CHECK)) {
+        root.addSubcommand(
+            "config", new CommandLine(CommandSpec.create()).addSubcommand("check", parser));
+      } else {
+        root.addSubcommand(name, parser);
+      }
+    }
+    return root;
   }
 }

@@ -54,10 +54,16 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
           UnitFormat.bytes(bucket.path("bytes").asLong()),
           survives < 0
               ? "UNREADABLE objects"
-              : survives + " further losses" + describeGroupLosses(bucket),
+              : survives
+                  + (survives == 1 ? " further loss" : " further losses")
+                  + describeGroupLosses(bucket),
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
-    table.print(out, indent);
+    if (table.isEmpty()) {
+      out.println(indent + "No buckets.");
+    } else {
+      table.print(out, indent);
+    }
     for (var bucket : durability.path("buckets")) {
       if (bucket.hasNonNull("warning")) {
         out.printf(

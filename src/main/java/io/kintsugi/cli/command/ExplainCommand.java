@@ -10,25 +10,23 @@ import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Mixin;
 
 /// `kintsugi explain`: shows the location, state and history of an object's shards.
 @Command(
     name = "explain",
     mixinStandardHelpOptions = true,
-    description = "Checks an object's shards and shows their location and history.")
+    description = {
+      "Checks an object's shards and shows their location and history.",
+      "For a file in a tree, use 'trees file'."
+    })
 public final class ExplainCommand extends Subcommand implements Callable<Integer> {
-  @Parameters(paramLabel = "BUCKET/KEY", description = "The object.")
-  private String object = "";
+  @Mixin private ObjectArgument argument = new ObjectArgument();
 
   @Override
   public Integer call() {
-    int slash = object.indexOf('/');
-    if (slash < 1 || slash == object.length() - 1) {
-      throw new CliException(
-          "INVALID_REQUEST", "Expected BUCKET/KEY, such as photos/a.jpg, not " + object);
-    }
-    var data = fetchAllSegments(object.substring(0, slash), object.substring(slash + 1));
+    var object = argument.name();
+    var data = fetchAllSegments(object.bucket(), object.key());
     return root()
         .print(
             data,
@@ -53,7 +51,7 @@ public final class ExplainCommand extends Subcommand implements Callable<Integer
       if (!page.path("modified").equals(all.path("modified"))
           || !page.path("etag").equals(all.path("etag"))) {
         throw new CliException(
-            "CONFLICT", object + " was overwritten during the check. Try again.");
+            "CONFLICT", bucket + "/" + key + " was overwritten during the check. Try again.");
       }
       page.path("segments").forEach(all.withArrayProperty("segments")::add);
       all.set("next", page.path("next"));

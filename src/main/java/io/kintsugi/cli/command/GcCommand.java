@@ -5,6 +5,7 @@ import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
+import io.kintsugi.web.DurationFormat;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -50,11 +51,11 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
             () -> {
               out()
                   .printf(
-                      "%s, last pass %s, %d dead segments, grace period %d s%n",
+                      "%s, last pass %s, %s awaiting removal, grace period %s%n",
                       data.path("running").asBoolean() ? "running" : "idle",
                       data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
-                      data.path("dead_segments").asLong(),
-                      data.path("grace_ms").asLong() / 1000);
+                      UnitFormat.count(data.path("dead_segments").asLong(), "deleted segment"),
+                      DurationFormat.format(data.path("grace_ms").asLong()));
               table(data.path("origins")).print(out(), "");
             });
   }
@@ -62,7 +63,13 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
   private static TextTable table(Iterable<JsonNode> origins) {
     var table =
         new TextTable(
-            "ORIGIN", "PENDING", "SPARSE PACKS", "ORPHANS", "QUARANTINE", "RECLAIMED", "LAST PASS");
+            "ORIGIN",
+            "TO DELETE",
+            "SPARSE PACKS",
+            "ORPHANS",
+            "QUARANTINE",
+            "RECLAIMED",
+            "LAST PASS");
     for (var origin : origins) {
       table.row(
           origin.path("id").asText(),

@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -36,8 +37,7 @@ public final class HealCommand extends Subcommand {
 
   @Command(mixinStandardHelpOptions = true, description = "Verifies and heals one object.")
   int request(
-      @Parameters(paramLabel = "BUCKET") String bucket,
-      @Parameters(paramLabel = "OBJECT") String object,
+      @Mixin ObjectArgument argument,
       @Option(names = "--version-id", description = "Default: the current version.")
           @Nullable String version,
       @Option(names = "--priority", description = "Low, Normal, High, Critical or Emergency.")
@@ -46,7 +46,8 @@ public final class HealCommand extends Subcommand {
           @Nullable String mode,
       @Option(names = "--max-retries", description = "0 to 100.") @Nullable Integer retries,
       @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
-    var body = AdminApiClient.object().put("bucket", bucket).put("object", object);
+    var object = argument.name();
+    var body = AdminApiClient.object().put("bucket", object.bucket()).put("object", object.key());
     body.put("version_id", version);
     body.put("priority", priority);
     body.put("mode", mode);
@@ -97,7 +98,7 @@ public final class HealCommand extends Subcommand {
             heal.path("priority").asText("-"),
             heal.path("cause").asText("request"),
             heal.path("bucket").asText() + "/" + heal.path("object").asText()));
-    return printTable(data, table);
+    return printTable(data, table, "No heals.");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Counts the heal tasks by state.")

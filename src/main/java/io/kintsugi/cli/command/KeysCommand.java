@@ -30,7 +30,8 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
       @Option(names = "--user", paramLabel = "NAME", description = "Only this user's keys.")
           @Nullable String user) {
     var data = api().get(PATH + new QueryString().add("user", user));
-    return printTable(data, table(data.path("keys")));
+    return printTable(
+        data, table(data.path("keys")), "No S3 keys. Create one with 'kintsugi keys add'.");
   }
 
   @Command(
@@ -67,7 +68,7 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
 
   @Command(mixinStandardHelpOptions = true, description = "Revokes an S3 key.")
   int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
-    return printMessage(api().delete(path(id)), "removed key " + id);
+    return printMessage(api().delete(path(id)), "Removed key " + id);
   }
 
   private static String path(String id) {

@@ -5,6 +5,7 @@ import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.cli.output.ValueFormat;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,12 +36,10 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
             .add("period", period)
             .add("metrics", names == null ? null : String.join(",", names));
     var data = api().get("/metrics/system" + query);
-    var table = new TextTable("METRIC", "VALUE", "UNIT");
+    var table = new TextTable("METRIC", "VALUE");
     for (var metric : data.path("metrics").properties()) {
       table.row(
-          metric.getKey(),
-          metric.getValue().path("value").asText(),
-          metric.getValue().path("unit").asText());
+          metric.getKey(), ValueFormat.format(metric.getKey(), metric.getValue().path("value")));
     }
     return printTable(data, table);
   }
@@ -53,7 +52,10 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     var table = new TextTable("GROUP", "METRIC", "VALUE");
     for (var group : data.properties()) {
       for (var field : group.getValue().properties()) {
-        table.row(group.getKey(), field.getKey(), field.getValue().asText());
+        if (!field.getValue().asText().equals("present")) {
+          table.row(
+              group.getKey(), field.getKey(), ValueFormat.format(field.getKey(), field.getValue()));
+        }
       }
     }
     return printTable(data, table);
@@ -95,13 +97,16 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     for (var series : data.path("series")) {
       for (var point : series.path("points")) {
         var time = Instant.ofEpochSecond(point.path(0).asLong() / 1000);
-        table.row(series.path("labels").toString(), time.toString(), point.path(1).asText());
+        table.row(
+            MonitoringOutput.labels(series.path("labels")),
+            time.toString(),
+            ValueFormat.format(rate ? metric + "_per_second" : metric, point.path(1)));
       }
     }
     if (data.path("truncated").asBoolean()) {
       err().println("kintsugi: more series match; select some with --label");
     }
-    return printTable(data, table);
+    return printTable(data, table, MonitoringOutput.noValues(metric));
   }
 
   @Command(
@@ -145,7 +150,7 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
   private static String formatAggregates(JsonNode values) {
     return values.properties().stream()
         .filter(field -> field.getValue().isNumber())
-        .map(field -> field.getKey() + "=" + field.getValue())
+        .map(field -> field.getKey() + "=" + ValueFormat.number(field.getValue().doubleValue()))
         .collect(Collectors.joining(" "));
   }
 }

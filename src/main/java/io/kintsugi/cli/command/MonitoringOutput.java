@@ -2,7 +2,6 @@ package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.cli.output.TextTable;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
@@ -21,6 +20,10 @@ final class MonitoringOutput {
     return printable(pairs.toString());
   }
 
+  static String noValues(String metric) {
+    return "No values of " + metric + " in this period. 'kintsugi rules metrics' lists the names.";
+  }
+
   static String text(JsonNode object, String field) {
     return object.hasNonNull(field) ? printable(object.path(field).asText()) : "-";
   }
@@ -28,20 +31,6 @@ final class MonitoringOutput {
   /// Replaces control characters, which another user could have put there to control the terminal.
   private static String printable(String text) {
     return text.replaceAll("\\p{Cc}", " ");
-  }
-
-  /// Lists the fields of an object.
-  static TextTable fields(JsonNode object) {
-    var table = new TextTable("FIELD", "VALUE");
-    for (var field : object.properties()) {
-      var value = field.getValue();
-      table.row(
-          field.getKey(),
-          value.isObject()
-              ? labels(value)
-              : value.isArray() ? value.toString() : text(object, field.getKey()));
-    }
-    return table;
   }
 
   static void putLabels(ObjectNode body, String field, @Nullable Map<String, String> labels) {

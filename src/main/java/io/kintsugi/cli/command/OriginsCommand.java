@@ -40,12 +40,13 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
   int list() {
     var data = api().get("/api/v1/origins");
-    return printTable(data, table(data.path("origins")));
+    return printTable(data, table(data.path("origins")), "No origins.");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an origin's settings and state.")
   int show(@Parameters(paramLabel = "ORIGIN") String id) {
-    return printFields(api().get(originPath(id)));
+    return printFields(
+        api().get(originPath(id)), "origin_type", "healthy", "avg_latency_ms", "settings.path");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
@@ -71,7 +72,14 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String duration) {
     var body = AdminApiClient.object().put("state", state);
     body.put("for", duration);
-    return printFields(api().post(originPath(id) + "/health", body));
+    var data = api().post(originPath(id) + "/health", body);
+    var measured = data.path("measured").asText();
+    return printMessage(
+        data,
+        data.hasNonNull("forced_until")
+            ? "Origin %s counts as %s until %s; its measured health is %s."
+                .formatted(id, state, data.path("forced_until").asText(), measured)
+            : "Origin %s uses its measured health, which is %s.".formatted(id, measured));
   }
 
   @Command(
@@ -140,7 +148,10 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   int set(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
-      @Option(names = "--credential-file", paramLabel = "NAME=FILE")
+      @Option(
+              names = "--credential-file",
+              paramLabel = "NAME=FILE",
+              description = "Reads a credential, such as password, from a file.")
           @Nullable Map<String, Path> credentials) {
     return printOrigin(api().patch(originPath(id), body(fields, credentials)));
   }
@@ -174,7 +185,14 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       @Option(names = "--cancel", description = "Cancels the rebalance.") boolean cancel) {
     var path = id == null ? "/api/v1/pool/rebalance" : originPath(id) + "/rebalance";
     var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
-    return printFields(api().post(path, body));
+    var data = api().post(path, body);
+    return printMessage(
+        data,
+        cancel
+            ? "Cancelled the rebalance."
+            : "Rebalance "
+                + data.path("state").asText()
+                + "; 'kintsugi tasks' shows the progress.");
   }
 
   @Command(
@@ -263,7 +281,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     try {
       return Files.readString(file).strip();
     } catch (IOException e) {
-      throw new CliException("USAGE", "cannot read " + file + ": " + e.getMessage(), e);
+      throw CliException.fileError("USAGE", "read", file, e);
     }
   }
 
@@ -279,7 +297,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
                     origin.path("state").asText(),
                     origin.path("since").asText());
               }
-              table.print(out(), "");
+              if (table.isEmpty()) {
+                out().println("No outages.");
+              } else {
+                table.print(out(), "");
+              }
               if (data.hasNonNull("message")) {
                 out().println(data.path("message").asText());
               }

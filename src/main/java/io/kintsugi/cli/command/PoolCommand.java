@@ -25,16 +25,8 @@ public final class PoolCommand extends Subcommand implements Callable<Integer> {
 
   @Command(mixinStandardHelpOptions = true, description = "Shows the settings (the default).")
   int show() {
-    var data = api().get(PATH);
-    var table = new TextTable("FIELD", "VALUE");
-    for (var field : data.properties()) {
-      var value = field.getValue();
-      // The origins command shows the backends.
-      if (!field.getKey().equals("backends")) {
-        table.row(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
-      }
-    }
-    return printTable(data, table);
+    // The origins command shows the backends.
+    return printFields(api().get(PATH), "backends");
   }
 
   @Command(

@@ -37,7 +37,7 @@ public final class ProfilesCommand extends Subcommand implements Callable<Intege
           .put("has_token", connection.token() != null)
           .put("ca_file", caFile == null ? null : caFile.toString());
     }
-    return printTable(data, TextTable.ofObjects(profiles));
+    return printTable(data, TextTable.ofObjects(profiles), "No profiles.");
   }
 
   @Command(

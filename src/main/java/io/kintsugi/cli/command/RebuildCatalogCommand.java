@@ -68,10 +68,13 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
         .path("counts")
         .properties()
         .forEach(count -> out.printf("  %-14s %s%n", count.getKey(), count.getValue().asText()));
+    long first = rebuild.path("from_seq").asLong() + 1;
+    long last = rebuild.path("to_seq").asLong();
     out.printf(
-        "changes %s to %s%s, read from %s%n",
-        rebuild.path("from_seq").asLong() + 1,
-        rebuild.path("to_seq").asText(),
+        "%s%s, read from %s%n",
+        first > last
+            ? "no changes after change " + (first - 1)
+            : "changes " + first + " to " + last,
         rebuild.path("snapshot_seq").asLong() == 0
             ? ""
             : " (snapshot of " + rebuild.path("snapshot_seq").asText() + ")",

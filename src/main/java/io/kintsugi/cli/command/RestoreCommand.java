@@ -2,7 +2,6 @@ package io.kintsugi.cli.command;
 
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.Subcommand;
-import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.contract.BackupContract;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,7 +33,7 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
         .print(
             data,
             () -> {
-              TextTable.ofObjects(data.path("tables")).print(out(), "");
+              BackupSummary.table(data.path("tables")).print(out(), "");
               for (var schema : data.path("skipped_schemas")) {
                 out()
                     .println(
@@ -61,7 +60,7 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
       }
       return content;
     } catch (IOException e) {
-      throw new CliException("USAGE", "cannot read " + file + ": " + e, e);
+      throw CliException.fileError("USAGE", "read", file, e);
     }
   }
 }

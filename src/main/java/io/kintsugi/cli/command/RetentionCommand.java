@@ -130,8 +130,13 @@ public final class RetentionCommand extends Subcommand {
 
   private int apply(Scope scope, DryRunOption dryRun, JsonNode change) {
     return dryRun.enabled
-        ? printSweep(api().post(scope.path() + "/dry-run", change))
+        ? printDryRun(api().post(scope.path() + "/dry-run", change))
         : printPolicy(api().put(scope.path(), change, null));
+  }
+
+  private int printDryRun(JsonNode sweep) {
+    err().println("Dry run: nothing was changed or deleted.");
+    return printSweep(sweep);
   }
 
   private int printPolicy(JsonNode policy) {
@@ -162,6 +167,9 @@ public final class RetentionCommand extends Subcommand {
   }
 
   private int printSweep(JsonNode sweep) {
+    if (sweep.path("state").asText().equals("idle")) {
+      return printMessage(sweep, "No sweep has run since the node started.");
+    }
     return root()
         .print(
             sweep,
@@ -183,7 +191,9 @@ public final class RetentionCommand extends Subcommand {
                     total.getValue().path("count").asText(),
                     UnitFormat.bytes(total.getValue().path("bytes").asLong()));
               }
-              totals.print(out(), "");
+              if (!totals.isEmpty()) {
+                totals.print(out(), "");
+              }
               if (!sweep.path("examples").isEmpty()) {
                 out().println();
                 TextTable.ofObjects(sweep.path("examples")).print(out(), "");

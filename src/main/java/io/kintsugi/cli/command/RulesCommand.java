@@ -7,7 +7,7 @@ import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
-import java.math.MathContext;
+import io.kintsugi.cli.output.ValueFormat;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -115,7 +115,7 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
 
     ObjectNode toJson() {
       if (above != null && below != null) {
-        throw new CliException("INVALID_REQUEST", "--above and --below exclude each other");
+        throw new CliException("USAGE", "--above and --below exclude each other");
       }
       var body =
           AdminApiClient.object()
@@ -179,13 +179,12 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
   }
 
   private static String number(JsonNode value) {
-    return value.decimalValue().round(MathContext.DECIMAL32).stripTrailingZeros().toPlainString();
+    return ValueFormat.number(value.doubleValue());
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows a rule.")
   int show(@Parameters(paramLabel = "RULE") String name) {
-    var data = api().get(rulePath(name));
-    return printTable(data, MonitoringOutput.fields(data));
+    return printFields(api().get(rulePath(name)));
   }
 
   @Command(
@@ -269,7 +268,7 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
             number(values.getLast()));
       }
     }
-    return printTable(data, table);
+    return printTable(data, table, MonitoringOutput.noValues(metric));
   }
 
   private static String rulePath(String name) {

@@ -3,6 +3,7 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
@@ -12,10 +13,8 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi scan`: starts, inspects, pauses, resumes and cancels scans.
@@ -95,8 +94,7 @@ public final class ScanCommand extends Subcommand {
     addTargets(strategyJson, "object", objects, versionId);
     addTargets(strategyJson, "prefix", prefixes, versionId);
     if (versionId != null && objects == null) {
-      throw new ParameterException(
-          new CommandLine(new ScanCommand()), "--version-id requires --object");
+      throw new CliException("USAGE", "--version-id requires --object");
     }
     strategyJson.put("type", strategy == null ? impliedStrategy(strategyJson) : strategy);
     if (buckets != null || maxObjects != null) {
@@ -170,7 +168,7 @@ public final class ScanCommand extends Subcommand {
           progress.path("objects_scanned").asText("-"),
           progress.path("issues_detected").asText("-"));
     }
-    return printTable(data, table);
+    return printTable(data, table, "No scans. Start one with 'kintsugi scan start'.");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")

@@ -38,7 +38,7 @@ public final class SilencesCommand extends Subcommand implements Callable<Intege
           MonitoringOutput.text(silence, "created_by"),
           MonitoringOutput.text(silence, "comment"));
     }
-    return printTable(data, table);
+    return printTable(data, table, "No silences.");
   }
 
   @Command(

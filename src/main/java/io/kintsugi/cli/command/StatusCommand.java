@@ -7,6 +7,7 @@ import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
+import io.kintsugi.cli.output.ValueFormat;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -76,10 +77,10 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   private void print(JsonNode status) {
     out()
         .printf(
-            "%s  version %s  up %s s%n",
+            "%s  version %s  up %s%n",
             status.path("status").asText(),
             status.path("version").asText("-"),
-            status.path("uptime_seconds").asText("-"));
+            ValueFormat.format("uptime_seconds", status.path("uptime_seconds")));
     var durability = status.path("durability");
     printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
     printSection("Objects", durability, StatusCommand::describeObjects);

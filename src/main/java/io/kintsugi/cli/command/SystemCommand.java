@@ -24,17 +24,22 @@ public final class SystemCommand extends Subcommand {
               description = "Changes a setting, such as heal.max_workers=4.")
           @Nullable Map<String, String> changes) {
     var body = PolicyCommand.parseFields(changes == null ? Map.of() : changes);
-    return printFields(api().post("/admin/system/start", body));
+    return printMessage(
+        api().post("/admin/system/start", body), "Scanning and healing are running.");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Stops scanning and healing. Reads and writes continue.")
   int stop() {
-    return printFields(api().post("/admin/system/stop", null));
+    return printMessage(
+        api().post("/admin/system/stop", null),
+        "Scanning and healing are stopped. Resume them with 'kintsugi system start'.");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists the verticles of the node.")
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Lists the components (Vert.x verticles) of the node.")
   int verticles() {
     var data = api().get("/admin/verticles");
     return printTable(data, TextTable.ofObjects(data.path("verticles")));

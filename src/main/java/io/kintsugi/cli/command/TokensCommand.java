@@ -31,7 +31,8 @@ public final class TokensCommand extends Subcommand implements Callable<Integer>
       @Option(names = "--user", paramLabel = "NAME", description = "Only this user's tokens.")
           @Nullable String user) {
     var data = api().get(PATH + new QueryString().add("user", user));
-    return printTable(data, table(data.path("tokens")));
+    return printTable(
+        data, table(data.path("tokens")), "No tokens. Create one with 'kintsugi tokens add'.");
   }
 
   @Command(
@@ -67,7 +68,7 @@ public final class TokensCommand extends Subcommand implements Callable<Integer>
 
   @Command(mixinStandardHelpOptions = true, description = "Revokes a token.")
   int remove(@Parameters(paramLabel = "ID") String id) {
-    return printMessage(api().delete(path(id)), "removed token " + id);
+    return printMessage(api().delete(path(id)), "Removed token " + id);
   }
 
   private static String path(String id) {

@@ -10,11 +10,14 @@ import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TaskPoller;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.TreeVerificationPrinter;
+import io.kintsugi.cli.output.UnitFormat;
+import io.kintsugi.cli.output.ValueFormat;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -22,7 +25,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "trees",
     mixinStandardHelpOptions = true,
-    description = "Manages federated buckets, which merge directories of several origins.")
+    description = "Manages trees: buckets that merge existing directories.")
 public final class TreesCommand extends Subcommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/trees";
 
@@ -34,7 +37,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
   int list() {
     var data = api().get(PATH);
-    var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
+    var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES (ORIGIN:PATH:PRIORITY)");
     for (var tree : data.path("trees")) {
       var sources = new StringJoiner(" ");
       for (var source : tree.path("sources")) {
@@ -49,11 +52,11 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
           tree.path("name").asText(),
           tree.path("conflicts").asText(),
           tree.path("writes").asBoolean()
-              ? "copies=" + tree.path("replication_factor").asText()
+              ? UnitFormat.count(tree.path("replication_factor").asInt(), "replica")
               : "no",
           sources.toString());
     }
-    return printTable(data, table);
+    return printTable(data, table, "No trees.");
   }
 
   @Command(
@@ -124,36 +127,44 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows one file and its replicas.")
-  int file(
-      @Parameters(index = "0", paramLabel = "BUCKET") String name,
-      @Parameters(index = "1", paramLabel = "KEY") String key) {
-    var query = new QueryString().add("key", key);
-    return printFields(api().get(PATH + "/" + AdminApiClient.escape(name) + "/file" + query));
+  int file(@Mixin ObjectArgument argument) {
+    var file = argument.name();
+    var query = new QueryString().add("key", file.key());
+    return printFields(
+        api().get(PATH + "/" + AdminApiClient.escape(file.bucket()) + "/file" + query));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Lists one page of files and their replicas.")
   int files(
-      @Parameters(index = "0", paramLabel = "BUCKET") String name,
-      @Parameters(index = "1", arity = "0..1", paramLabel = "PREFIX") @Nullable String prefix,
+      @Parameters(index = "0", paramLabel = "BUCKET[/PREFIX]") String location,
+      @Parameters(index = "1", arity = "0..1", hidden = true) @Nullable String prefix,
       @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
-    var path = PATH + "/" + AdminApiClient.escape(name) + "/files";
-    var query = new QueryString().add("prefix", prefix).add("after", after);
+    var start = ObjectArgument.ObjectName.parse(location, prefix);
+    var path = PATH + "/" + AdminApiClient.escape(start.bucket()) + "/files";
+    var query = new QueryString().add("prefix", start.key()).add("after", after);
     var data = api().get(path + query);
     return root()
         .print(
             data,
             () -> {
-              var table = new TextTable("KEY", "SIZE", "COPIES");
+              var table = new TextTable("KEY", "SIZE", "REPLICAS");
               for (var file : data.path("files")) {
                 var copies = new StringJoiner(" ");
                 for (var copy : file.path("copies")) {
                   copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
                 }
-                table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
+                table.row(
+                    file.path("key").asText(),
+                    ValueFormat.format("size", file.path("size")),
+                    copies.toString());
               }
-              table.print(out(), "");
+              if (table.isEmpty()) {
+                out().println("No files.");
+              } else {
+                table.print(out(), "");
+              }
               for (var skipped : data.path("skipped")) {
                 out()
                     .println(
@@ -228,14 +239,15 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
           change.path("created_at").asText(),
           origins.toString());
     }
-    return printTable(data, table);
+    return printTable(data, table, "Every change has reached all origins.");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Removes a tree without deleting its files.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
-    api().delete(PATH + "/" + AdminApiClient.escape(name));
-    return list();
+    return printMessage(
+        api().delete(PATH + "/" + AdminApiClient.escape(name)),
+        "Removed tree " + name + ". Its files were kept.");
   }
 }

@@ -40,7 +40,7 @@ public final class UsersCommand extends Subcommand implements Callable<Integer> 
       description = "Removes a user and revokes the user's tokens and S3 keys.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
     return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(name)), "removed user " + name);
+        api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed user " + name);
   }
 
   private int printUsers(JsonNode data, Iterable<JsonNode> users) {

@@ -37,7 +37,7 @@ public final class WorkersCommand extends Subcommand implements Callable<Integer
           worker.path("free_space").asText("-"),
           String.join(" ", roles));
     }
-    return printTable(data, table);
+    return printTable(data, table, "No workers.");
   }
 
   @Command(

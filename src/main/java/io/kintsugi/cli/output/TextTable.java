@@ -32,16 +32,19 @@ public final class TextTable {
     for (var object : objects) {
       table.row(
           fields.stream()
-              .map(object::path)
-              .map(value -> value.isContainerNode() ? value.toString() : value.asText("-"))
+              .map(field -> ValueFormat.format(field, object.path(field)))
               .toArray(String[]::new));
     }
     return table;
   }
 
   public TextTable row(String... cells) {
-    rows.add(Stream.of(cells).map(cell -> cell.replaceAll("\\p{Cntrl}", "\uFFFD")).toList());
+    rows.add(Stream.of(cells).map(cell -> cell.replaceAll("\\p{Cc}", "\uFFFD")).toList());
     return this;
+  }
+
+  public boolean isEmpty() {
+    return rows.size() == 1;
   }
 
   public void print(PrintStream out, String indent) {

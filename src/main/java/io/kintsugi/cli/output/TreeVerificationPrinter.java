@@ -28,7 +28,7 @@ public final class TreeVerificationPrinter {
     var verification = status.path("verification");
     out.println(
         verification.isObject()
-            ? summary(verification) + ", since " + verification.path("started_at").asText()
+            ? summary(verification) + ", started " + verification.path("started_at").asText()
             : "never verified");
     for (var source : verification.path("sources")) {
       if (source.hasNonNull("error")) {
@@ -45,7 +45,7 @@ public final class TreeVerificationPrinter {
       }
     }
     if (status.hasNonNull("next")) {
-      out.println("next: " + status.path("next").asText());
+      out.println("next verification: " + status.path("next").asText());
     }
     if (!status.path("corrupt").isEmpty()) {
       var table = new TextTable("CORRUPT", "STATUS", "REASON");

@@ -21,6 +21,11 @@ public final class UnitFormat {
     return unit == 0 ? count + " B" : String.format(Locale.ROOT, "%.1f %s", value, SIZES[unit]);
   }
 
+  /// Formats a count with its noun, such as `1 object` or `2 objects`.
+  public static String count(long count, String noun) {
+    return count + " " + noun + (count == 1 ? "" : "s");
+  }
+
   public static String seconds(Duration time) {
     return String.format(Locale.ROOT, "%.1f s", time.toNanos() / NANOS);
   }

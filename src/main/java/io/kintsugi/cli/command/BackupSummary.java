@@ -1,0 +1,38 @@
+package io.kintsugi.cli.command;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.output.TextTable;
+import java.util.LinkedHashMap;
+
+/// Describes the content of a backup in the user's terms instead of by database table.
+final class BackupSummary {
+  private BackupSummary() {}
+
+  static TextTable table(JsonNode tables) {
+    var counts = new LinkedHashMap<String, Long>();
+    for (var table : tables) {
+      counts.merge(describe(table.path("table").asText()), table.path("rows").asLong(), Long::sum);
+    }
+    counts.remove("");
+    var summary = new TextTable("CONTENT", "COUNT");
+    counts.forEach((content, count) -> summary.row(content, count.toString()));
+    return summary;
+  }
+
+  /// Returns an empty string for internal bookkeeping, and the name of a table that is unknown.
+  private static String describe(String table) {
+    return switch (table) {
+      case "access.app_user" -> "Users";
+      case "access.credential" -> "Tokens and S3 keys";
+      case "access.audit_entry" -> "Audit entries";
+      case "alert.alert" -> "Alerts";
+      case "alert.channel" -> "Notification channels";
+      case "alert.rule" -> "Custom alert rules";
+      case "alert.silence" -> "Silences";
+      case "catalog.health_override" -> "Health overrides";
+      case "catalog.origin_secret" -> "Origin credentials";
+      case "access.bootstrap", "alert.notified_alert" -> "";
+      default -> table.startsWith("analytics.history_") ? "Hourly metric values" : table;
+    };
+  }
+}
