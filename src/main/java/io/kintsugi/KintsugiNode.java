@@ -22,6 +22,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.DataDirectoryLock;
@@ -122,7 +123,8 @@ final class KintsugiNode {
           new NodeMembership(
               config, BuildVersion.TEXT, PgConnectionConfig.parse(requireNonNull(uri)), cancelled);
       membership.checkDatabase();
-      var vertx = membership.startVertx(Vertx.builder().withTracer(tracer), vertxOptions());
+      var vertx =
+          membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());
       node = new KintsugiNode(config, lock, postgres, membership, vertx);
       membership.checkPeers(vertx);
       node.enableTls();

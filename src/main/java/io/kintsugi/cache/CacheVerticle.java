@@ -18,7 +18,7 @@ public final class CacheVerticle extends VerticleBase {
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
     var cacheConfig = CacheConfig.parse(config());
-    var executor = vertx.createSharedWorkerExecutor("cache-" + context.deploymentID(), THREADS);
+    var executor = vertx.createSharedWorkerExecutor("cache", THREADS);
     diskExecutor = executor;
     var cache =
         new OfflineCache(env, cacheConfig, new CacheDirectory(cacheConfig.directory()), executor);

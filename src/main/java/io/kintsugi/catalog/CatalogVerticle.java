@@ -137,16 +137,18 @@ public final class CatalogVerticle extends VerticleBase {
   }
 
   private Database openDatabase(
+      String name,
       PgConnectionConfig connectionConfig,
       int size,
       Map<String, String> settings,
       Duration idleTimeout,
       RuntimeEnvironment env) {
     return new Database(
-        openPool(connectionConfig, size, settings, idleTimeout), env, rollbackDetector);
+        openPool(name, connectionConfig, size, settings, idleTimeout), env, rollbackDetector);
   }
 
   private Pool openPool(
+      String name,
       PgConnectionConfig connectionConfig,
       int size,
       Map<String, String> settings,
@@ -157,7 +159,13 @@ public final class CatalogVerticle extends VerticleBase {
     }
     var pool =
         PgPoolFactory.open(
-            vertx, connectionConfig, size, allSettings, idleTimeout, this::checkNewConnection);
+            vertx,
+            name,
+            connectionConfig,
+            size,
+            allSettings,
+            idleTimeout,
+            this::checkNewConnection);
     pools.add(pool);
     return pool;
   }
@@ -193,17 +201,34 @@ public final class CatalogVerticle extends VerticleBase {
         Duration.ofMillis(config.getLong("singletonLeaseMillis", DEFAULT_SINGLETON_LEASE_MILLIS));
     var db =
         openDatabase(
-            connectionConfig, size, DEFAULT_SETTINGS, PgPoolFactory.DEFAULT_READ_TIMEOUT, env);
+            "catalog",
+            connectionConfig,
+            size,
+            DEFAULT_SETTINGS,
+            PgPoolFactory.DEFAULT_READ_TIMEOUT,
+            env);
     var lookupDb =
-        openDatabase(connectionConfig, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, idleTimeout, env);
+        openDatabase(
+            "catalog-lookup",
+            connectionConfig,
+            LOOKUP_POOL_SIZE,
+            LOOKUP_SETTINGS,
+            idleTimeout,
+            env);
     var commitDb =
-        openDatabase(connectionConfig, COMMIT_POOL_SIZE, COMMIT_SETTINGS, idleTimeout, env);
+        openDatabase(
+            "catalog-commit",
+            connectionConfig,
+            COMMIT_POOL_SIZE,
+            COMMIT_SETTINGS,
+            idleTimeout,
+            env);
     var countDb =
-        openDatabase(connectionConfig, COUNT_POOL_SIZE, DEFAULT_SETTINGS, COUNT_IDLE_TIMEOUT, env);
+        openDatabase("catalog-count", connectionConfig, COUNT_POOL_SIZE, DEFAULT_SETTINGS, COUNT_IDLE_TIMEOUT, env);
     // Ignores rollbacks, because the journal needs its lease to recover from one.
     var leaseDb =
         new Database(
-            openPool(connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
+            openPool("catalog-lease", connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
             env,
             new CatalogRollbackDetector());
     var databases = new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb);

@@ -14,6 +14,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.SchemaMigrator;
@@ -210,7 +211,7 @@ public final class NodeMembership {
   /// the same `clusterId`.
   public static Vertx joinWithoutDatabase(ClusterConfig cluster, String node, String clusterId) {
     var certificates = ClusterCertificates.load(cluster.certificatesDir());
-    var vertx = join(Vertx.builder(), new VertxOptions(), cluster, certificates, node);
+    var vertx = join(ProcessMeters.vertxBuilder(), new VertxOptions(), cluster, certificates, node);
     var router = ClusterRouter.of(vertx);
     router.start(node, cluster.peerTimeout()).await();
     var members = router.surveyMembers().await();

@@ -10,6 +10,9 @@ import java.util.Map;
 
 /// Bus API for reporting counters and reading the node's metrics.
 public final class MetricsContract {
+  /// The S3 gateway's timer in the process's meter registry, by `operation` and `status` class.
+  public static final String S3_REQUEST_TIMER = "kintsugi.s3.request.duration";
+
   /// Counter increments, which each source aggregates and publishes about once per second.
   public static final Topic<Usage> USAGE_COUNTED =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class).local();
@@ -47,8 +50,8 @@ public final class MetricsContract {
 
   /// Counter increments since the previous event from the same source.
   ///
-  /// @param source s3, rest, object, origin or tree
-  /// @param increments keyed by series, such as `requests_total{method="GET",status="200"}`
+  /// @param source object, origin or tree
+  /// @param increments keyed by series, such as `hedges_refused_total{why="budget"}`
   public record Usage(String source, Map<String, Long> increments) {
     public Usage {
       increments = Map.copyOf(increments);

@@ -16,12 +16,14 @@ final class ExpositionParser {
 
   private ExpositionParser() {}
 
-  /// Skips comments and samples whose value is not finite.
+  /// Skips comments, values that are not finite, and histogram buckets, which would crowd the other
+  /// series out of the history.
   static List<MetricSample> parse(String text) {
     return text.lines()
         .filter(line -> !line.isEmpty() && !line.startsWith("#"))
         .filter(line -> !line.endsWith("NaN") && !line.endsWith("Inf"))
         .map(ExpositionParser::parseLine)
+        .filter(sample -> !sample.labels().containsKey("le"))
         .toList();
   }
 

@@ -53,7 +53,7 @@ final class HistoryRecorder {
     var counters = new HashMap<String, Boolean>();
     for (var sample : samples) {
       var key = new SeriesKey(withoutPrefix(sample.name()), sample.labels());
-      if (key.name().endsWith("_bucket") || !hasRoomFor(key)) {
+      if (!isWorthStoring(key.name()) || !hasRoomFor(key)) {
         continue;
       }
       if (!counters.computeIfAbsent(key.name(), HistoryRecorder::isCounter)) {
@@ -67,6 +67,11 @@ final class HistoryRecorder {
       }
       current.merge(key, MetricsHistory.delta(previous, sample.value()), Double::sum);
     }
+  }
+
+  /// Leaves out Vert.x's timers and gauges, which would double the size of the history.
+  private static boolean isWorthStoring(String name) {
+    return !name.startsWith("vertx_") || name.endsWith("_total");
   }
 
   private boolean hasRoomFor(SeriesKey key) {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostSampler;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -15,9 +16,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
 public final class MetricsVerticle extends VerticleBase {
+  private static final Logger LOG = LoggerFactory.getLogger(MetricsVerticle.class);
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
   private static final long HISTORY_MILLIS = 60_000;
@@ -26,6 +30,7 @@ public final class MetricsVerticle extends VerticleBase {
 
   private @Nullable PrometheusExporter exporter;
   private @Nullable HistoryRecorder historyRecorder;
+  private Future<?> sampling = Future.succeededFuture();
 
   @Override
   public Future<?> start() {
@@ -37,18 +42,17 @@ public final class MetricsVerticle extends VerticleBase {
             Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
     var collector = new MetricsCollector(env, pollInterval);
     var conditions = new ConditionCollector(env, collector, pollInterval);
-    var prometheus = new PrometheusExporter(collector, conditions);
+    var prometheus = new PrometheusExporter(vertx, collector, conditions);
     exporter = prometheus;
     var samplers = HostSampler.startAll(vertx, env, config());
     prometheus.include(samplers);
-    new SnapshotCollector(env, collector, samplers)
+    new SnapshotCollector(env, collector, samplers, ProcessMeters.registry(vertx))
         .start(Duration.ofMillis(config().getLong("snapshotMillis", SNAPSHOT_MILLIS)));
     var bus = env.bus();
     bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
     bus.handle(
         MetricsContract.SCRAPE,
-        request ->
-            Future.succeededFuture(new ScrapeResult(prometheus.scrape(request.componentHealth()))));
+        request -> prometheus.scrape(request.componentHealth()).map(ScrapeResult::new));
     var historyInterval = Duration.ofMillis(config().getLong("historyMillis", HISTORY_MILLIS));
     var recorder = new HistoryRecorder(env);
     historyRecorder = recorder;
@@ -64,13 +68,7 @@ public final class MetricsVerticle extends VerticleBase {
     conditions.start();
     var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
     series.register();
-    env.every(
-        sampleInterval,
-        () -> {
-          var samples = ExpositionParser.parse(prometheus.scrape(Map.of()));
-          series.record(samples);
-          recorder.record(samples);
-        });
+    env.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
     var directory = config().getString("catalogDirectory");
     if (directory != null) {
       var path = Path.of(directory);
@@ -79,6 +77,26 @@ public final class MetricsVerticle extends VerticleBase {
     }
     env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
     return bus.registered();
+  }
+
+  /// Records the exported series. Skips its turn while the previous one is under way, because the
+  /// samples must arrive in order.
+  private void sample(
+      RuntimeEnvironment env,
+      PrometheusExporter prometheus,
+      SeriesRequestHandler series,
+      HistoryRecorder recorder) {
+    if (sampling.isComplete()) {
+      sampling =
+          prometheus
+              .scrape(Map.of())
+              .compose(text -> env.compute(() -> ExpositionParser.parse(text)))
+              .onSuccess(samples -> {
+                series.record(samples);
+                recorder.record(samples);
+              })
+              .onFailure(cause -> LOG.warn("Metrics not sampled", cause));
+    }
   }
 
   private static SubsystemStatus status(RuntimeEnvironment env, MetricsCollector collector) {

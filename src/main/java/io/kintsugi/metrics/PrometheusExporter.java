@@ -4,6 +4,7 @@ import static io.kintsugi.metrics.MetricDefinition.PREFIX;
 
 import io.kintsugi.contract.NodeSnapshot.GroupState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostSampler;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
@@ -11,56 +12,41 @@ import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Tags;
-import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
-import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
-import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
-import io.micrometer.core.instrument.binder.system.UptimeMetrics;
-import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusNamingConvention;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Owns the node's Micrometer registry and renders it for Prometheus.
+/// Renders the node's metrics for Prometheus: its own registry, followed by the [ProcessMeters].
 ///
-/// JVM meters and [UsageCounters] stay registered. Meters for polled values are replaced on every
-/// scrape, so a series disappears when its value becomes unknown or its origin is removed.
+/// [UsageCounters] stay registered. Meters for polled values are replaced on every scrape, so a
+/// series disappears when its value becomes unknown or its origin is removed. A scrape reads those
+/// values on the event loop, and registers and renders them on a worker thread.
 final class PrometheusExporter implements AutoCloseable {
   private static final String TEXT_FORMAT = "text/plain; version=0.0.4";
 
-  /// Micrometer's meters whose names `promtool check metrics` rejects.
-  private static final Set<String> UNCONVENTIONAL_NAMES =
-      Set.of("system.cpu.count", "process.cpu.time");
-
+  private final Vertx vertx;
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-  private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
   private final List<HostSampler> samplers = new ArrayList<>();
-  private final List<Meter> polledMeters = new ArrayList<>();
+  private final List<Supplier<Meter>> readings = new ArrayList<>();
   private final MetricsCollector collector;
   private final ConditionCollector conditions;
 
-  PrometheusExporter(MetricsCollector collector, ConditionCollector conditions) {
+  /// Guarded by `this`.
+  private final List<Meter> polledMeters = new ArrayList<>();
+
+  PrometheusExporter(Vertx vertx, MetricsCollector collector, ConditionCollector conditions) {
     this.conditions = conditions;
     this.collector = collector;
-    registry
-        .config()
-        .namingConvention(new VerbatimGaugeNames())
-        .meterFilter(MeterFilter.deny(id -> UNCONVENTIONAL_NAMES.contains(id.getName())));
-    gcMetrics.bindTo(registry);
-    new JvmMemoryMetrics().bindTo(registry);
-    new JvmThreadMetrics().bindTo(registry);
-    new ClassLoaderMetrics().bindTo(registry);
-    new ProcessorMetrics().bindTo(registry);
-    new FileDescriptorMetrics().bindTo(registry);
-    new UptimeMetrics().bindTo(registry);
+    this.vertx = vertx;
+    registry.config().namingConvention(new VerbatimGaugeNames());
   }
 
   void include(List<HostSampler> hostSamplers) {
@@ -71,9 +57,8 @@ final class PrometheusExporter implements AutoCloseable {
     return registry;
   }
 
-  String scrape(Map<String, Boolean> componentHealth) {
-    polledMeters.forEach(registry::remove);
-    polledMeters.clear();
+  Future<String> scrape(Map<String, Boolean> componentHealth) {
+    readings.clear();
     samplers.forEach(this::register);
     for (var metric : MetricDefinition.values()) {
       if (collector.isKnown(metric)) {
@@ -89,6 +74,16 @@ final class PrometheusExporter implements AutoCloseable {
             "1 if the component is healthy",
             Tags.of("part", name),
             healthy ? 1 : 0));
+    var current = List.copyOf(readings);
+    return vertx
+        .executeBlocking(() -> render(current), false)
+        .compose(text -> ProcessMeters.scrape(vertx).map(process -> text + process));
+  }
+
+  private synchronized String render(List<Supplier<Meter>> current) {
+    polledMeters.forEach(registry::remove);
+    polledMeters.clear();
+    current.forEach(reading -> polledMeters.add(reading.get()));
     return registry.scrape(TEXT_FORMAT);
   }
 
@@ -98,11 +93,12 @@ final class PrometheusExporter implements AutoCloseable {
 
   private void register(MetricDefinition metric) {
     var tags = tags(metric.labels());
+    double value = collector.get(metric);
     switch (metric.kind()) {
-      case GAUGE -> gauge(metric.metricName(), metric.help(), tags, collector.get(metric));
+      case GAUGE -> gauge(metric.metricName(), metric.help(), tags, value);
       case COUNTER ->
-          polledMeters.add(
-              FunctionCounter.builder(PREFIX + metric.metricName(), metric, collector::get)
+          readings.add(() ->
+              FunctionCounter.builder(PREFIX + metric.metricName(), metric, _ -> value)
                   .description(metric.help())
                   .tags(tags)
                   .register(registry));
@@ -147,13 +143,12 @@ final class PrometheusExporter implements AutoCloseable {
   }
 
   private void gauge(String name, String help, Iterable<Tag> tags, Number value) {
-    polledMeters.add(
+    readings.add(() ->
         Gauge.builder(PREFIX + name, () -> value).description(help).tags(tags).register(registry));
   }
 
   @Override
   public void close() {
-    gcMetrics.close();
     registry.close();
   }
 

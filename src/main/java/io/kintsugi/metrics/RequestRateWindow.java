@@ -1,64 +1,71 @@
 package io.kintsugi.metrics;
 
-import io.kintsugi.contract.MetricsContract.Usage;
+import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.NodeSnapshot.MetricGroup;
-import io.kintsugi.core.Pure;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
 import java.util.HashMap;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 
-/// Derives the request rate, error rate and mean latency of the last minute from the counters that
-/// the REST and S3 gateways publish.
-@Pure
+/// Derives the request rate, error rate and mean latency of the last minute from the timers of the
+/// REST and S3 gateways. Times are seconds on a monotonic clock.
 final class RequestRateWindow {
   private static final long WINDOW_SECONDS = 60;
 
-  private record Counts(long requests, long serverErrors, long millis) {
-    static final Counts NONE = new Counts(0, 0, 0);
-
-    Counts plus(Counts other) {
-      return new Counts(
-          requests + other.requests, serverErrors + other.serverErrors, millis + other.millis);
+  private record Totals(long requests, long serverErrors, double millis) {
+    Totals plus(Timer timer, String statusLabel) {
+      long count = timer.count();
+      var status = timer.getId().getTag(statusLabel);
+      return new Totals(
+          requests + count,
+          serverErrors + (status != null && status.startsWith("5") ? count : 0),
+          millis + timer.totalTime(TimeUnit.MILLISECONDS));
     }
   }
 
-  private final TreeMap<Long, Counts> bySecond = new TreeMap<>();
-  private long totalRequests;
+  private final MeterRegistry registry;
+  private final TreeMap<Long, Totals> bySecond = new TreeMap<>();
 
-  /// Records an event that arrived at `second` on a monotonic clock.
-  void add(Usage usage, long second) {
-    if (!usage.source().equals("rest") && !usage.source().equals("s3")) {
-      return;
+  RequestRateWindow(MeterRegistry registry, long second) {
+    this.registry = registry;
+    sample(second);
+  }
+
+  /// Remembers the current totals, and forgets those before the last sample that is a minute old.
+  void sample(long second) {
+    bySecond.putIfAbsent(second, read());
+    var baseline = bySecond.floorKey(second - WINDOW_SECONDS);
+    if (baseline != null) {
+      bySecond.headMap(baseline).clear();
     }
-    usage
-        .increments()
-        .forEach((series, increment) -> {
-          if (series.startsWith("requests_total{")) {
-            totalRequests += increment;
-            bySecond.merge(
-                second,
-                new Counts(increment, series.contains("\"5xx\"") ? increment : 0, 0),
-                Counts::plus);
-          } else if (series.startsWith("request_duration_millis_total{")) {
-            bySecond.merge(second, new Counts(0, 0, increment), Counts::plus);
-          }
-        });
-    expire(second);
+  }
+
+  private Totals read() {
+    var totals = new Totals(0, 0, 0);
+    for (var timer : registry.find(MetricsContract.S3_REQUEST_TIMER).timers()) {
+      totals = totals.plus(timer, "status");
+    }
+    for (var timer :
+        registry.find("vertx.http.server.response.time").tag("server_name", "rest").timers()) {
+      totals = totals.plus(timer, "code");
+    }
+    return totals;
   }
 
   MetricGroup summarize(long second) {
-    expire(second);
-    var recent = bySecond.values().stream().reduce(Counts.NONE, Counts::plus);
+    sample(second);
+    var before = bySecond.firstEntry().getValue();
+    var now = read();
+    double seconds = (double) Math.max(WINDOW_SECONDS, second - bySecond.firstKey());
+    double requests = (double) (now.requests() - before.requests());
     var values = new HashMap<String, Double>();
-    values.put("total_requests", (double) totalRequests);
-    values.put("requests_per_second", recent.requests() / (double) WINDOW_SECONDS);
-    if (recent.requests() > 0) {
-      values.put("error_rate", recent.serverErrors() / (double) recent.requests());
-      values.put("avg_latency_ms", recent.millis() / (double) recent.requests());
+    values.put("total_requests", (double) now.requests());
+    values.put("requests_per_second", requests / seconds);
+    if (requests > 0) {
+      values.put("error_rate", (now.serverErrors() - before.serverErrors()) / requests);
+      values.put("avg_latency_ms", (now.millis() - before.millis()) / requests);
     }
     return MetricGroup.present(values);
-  }
-
-  private void expire(long second) {
-    bySecond.headMap(second - WINDOW_SECONDS, true).clear();
   }
 }

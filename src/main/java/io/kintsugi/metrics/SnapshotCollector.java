@@ -13,6 +13,7 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metrics.collector.HostSampler;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
@@ -24,9 +25,11 @@ import java.util.function.Supplier;
 /// Assembles [NodeSnapshot]s from the host samplers, the polled metrics and bus events. Confined to
 /// the metrics event loop.
 final class SnapshotCollector {
+  private static final Duration REQUEST_SAMPLE_INTERVAL = Duration.ofSeconds(5);
+
   private final RuntimeEnvironment env;
   private final MetricsCollector collector;
-  private final RequestRateWindow requests = new RequestRateWindow();
+  private final RequestRateWindow requests;
   private final Map<String, Supplier<Future<MetricGroup>>> sources = new HashMap<>();
   private long completedTasks;
   private long failedTasks;
@@ -34,9 +37,13 @@ final class SnapshotCollector {
   private long taskMillis;
 
   SnapshotCollector(
-      RuntimeEnvironment env, MetricsCollector collector, List<HostSampler> samplers) {
+      RuntimeEnvironment env,
+      MetricsCollector collector,
+      List<HostSampler> samplers,
+      MeterRegistry meters) {
     this.env = env;
     this.collector = collector;
+    requests = new RequestRateWindow(meters, second());
     samplers.forEach(sampler -> sources.put(sampler.name(), sampler::group));
     sources.put("storage", () -> Future.succeededFuture(storage()));
     sources.put("tasks", () -> Future.succeededFuture(tasks()));
@@ -45,7 +52,7 @@ final class SnapshotCollector {
 
   void start(Duration publishInterval) {
     var bus = env.bus();
-    bus.subscribe(MetricsContract.USAGE_COUNTED, usage -> requests.add(usage, second()));
+    env.every(REQUEST_SAMPLE_INTERVAL, () -> requests.sample(second()));
     bus.subscribe(ScanContract.SCAN_ENDED.local(), this::onScanEnded);
     bus.subscribe(HealContract.HEAL_ENDED.local(), this::onHealEnded);
     bus.handle(MetricsContract.GET_SNAPSHOT, request -> take(request.groups()));

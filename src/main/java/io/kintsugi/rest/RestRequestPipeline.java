@@ -16,7 +16,6 @@ import io.kintsugi.rest.support.PathSuggester;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.ResponseBodyWriter;
 import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.UploadLimiter;
@@ -42,9 +41,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The stages shared by all REST requests: request id, access check, validation, auditing,
-/// dispatch, response encoding and metrics. Converts every failure to an error response with a
-/// stable code.
+/// The stages shared by all REST requests: request id, access check, validation, auditing, dispatch
+/// and response encoding. Converts every failure to an error response with a stable code.
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
@@ -68,16 +66,13 @@ final class RestRequestPipeline {
           BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
 
   private final RuntimeEnvironment env;
-  private final HttpRequestMetrics metrics;
   private final RestAccessControl accessControl;
   private final StalledRequestLimiter fileTransfers =
       new StalledRequestLimiter(
           MAX_FILE_TRANSFERS, request -> request.response().ended() || request.response().closed());
 
-  RestRequestPipeline(
-      RuntimeEnvironment env, HttpRequestMetrics metrics, RestAccessControl accessControl) {
+  RestRequestPipeline(RuntimeEnvironment env, RestAccessControl accessControl) {
     this.env = env;
-    this.metrics = metrics;
     this.accessControl = accessControl;
   }
 
@@ -116,7 +111,6 @@ final class RestRequestPipeline {
     var request = context.request();
     long nanos = env.nanos() - startNanos;
     int status = context.response().getStatusCode();
-    metrics.recordRequest(request.method().name(), status, nanos);
     LOG.debug(
         "Request completed: method={} path={} status={} micros={}",
         request.method(),

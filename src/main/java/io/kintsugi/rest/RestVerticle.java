@@ -4,9 +4,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.rest.analytics.AggregateResource;
 import io.kintsugi.rest.analytics.IngestResource;
-import io.kintsugi.rest.analytics.WorkerExposition;
 import io.kintsugi.rest.analytics.WorkerResource;
 import io.kintsugi.rest.events.EventGateway;
 import io.kintsugi.rest.openapi.ApiContract;
@@ -39,10 +39,8 @@ import io.kintsugi.rest.resource.TreeContentResource;
 import io.kintsugi.rest.resource.TreeMaintenanceResource;
 import io.kintsugi.rest.resource.TreeResource;
 import io.kintsugi.rest.support.BlockMemoryLimiter;
-import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.HttpListeners;
-import io.kintsugi.web.HttpRequestMetrics;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
@@ -126,15 +124,12 @@ public final class RestVerticle extends VerticleBase {
   }
 
   /// Gives a standalone control or worker its own metrics, and refuses the storage operations.
-  private static List<RestRoute> restrictToAnalytics(RuntimeEnvironment env, List<RestRoute> all) {
+  private List<RestRoute> restrictToAnalytics(RuntimeEnvironment env, List<RestRoute> all) {
     var routes = analyticsRoutes(env);
     for (var path : List.of("/metrics", "/metrics/prometheus")) {
       routes.add(
           RestRoute.get(
-              path,
-              _ ->
-                  WorkerExposition.scrape(env)
-                      .map(text -> RestResponse.text(MetricsResource.PROMETHEUS, text))));
+              path, _ -> MetricsResource.withAnalytics(env, ProcessMeters.scrape(vertx))));
     }
     var served = routes.stream().map(route -> route.method() + route.path()).toList();
     var refusal =
@@ -168,7 +163,7 @@ public final class RestVerticle extends VerticleBase {
     var accessControl =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "rest"), contract.operations());
-    var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"), accessControl);
+    var pipeline = new RestRequestPipeline(env, accessControl);
     var events = new EventGateway(vertx, env, authenticator, config());
     var routes = new ArrayList<>(resources);
     routes.addAll(new SessionResource(authenticator, version).routes());
@@ -178,6 +173,7 @@ public final class RestVerticle extends VerticleBase {
     DashboardAssets.mount(router);
     var options =
         EventGateway.configure(new HttpServerOptions())
+            .setMetricsName("rest")
             .setIdleTimeout(IDLE_SECONDS)
             .setHandle100ContinueAutomatically(true);
     return new HttpListeners(

@@ -106,6 +106,7 @@ public final class S3Verticle extends VerticleBase {
 
   private static HttpServerOptions options() {
     return new HttpServerOptions()
+        .setMetricsName("s3")
         .setTcpNoDelay(true)
         .setReuseAddress(true)
         .setReceiveBufferSize(RECEIVE_BYTES)

@@ -48,6 +48,7 @@ public final class FeatureDatabase {
             new FeatureDatabase(
                 PgPoolFactory.open(
                     vertx,
+                    schema,
                     requireNonNull(address),
                     poolSize,
                     Map.of("search_path", schema),

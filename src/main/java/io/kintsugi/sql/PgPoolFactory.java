@@ -30,16 +30,19 @@ public final class PgPoolFactory {
 
   /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
-    return open(vertx, address, maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
+    return open(
+        vertx, "default", address, maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
   }
 
   /// Opens a pool whose connections use the given session settings.
   ///
+  /// @param name labels the pool's meters, so it must be unique in the process
   /// @param readTimeout closes a connection that receives nothing for this long. It ends the
   ///   statements that [FailoverMonitor] does not, because no other primary has appeared
   /// @param connectHandler called for each new connection; must close it to release it to the pool
   public static Pool open(
       Vertx vertx,
+      String name,
       PgConnectionConfig address,
       int maxSize,
       Map<String, String> settings,
@@ -48,6 +51,7 @@ public final class PgPoolFactory {
 
     var options =
         new PoolOptions()
+            .setName(name)
             .setMaxSize(maxSize)
             .setMaxWaitQueueSize(MAX_WAIT_QUEUE_SIZE)
             .setConnectionTimeout(CONNECTION_WAIT_SECONDS)
@@ -58,10 +62,10 @@ public final class PgPoolFactory {
     var builder = PgBuilder.pool().with(options);
     var monitor = FailoverMonitor.of(vertx, address);
     if (address.otherHosts().isEmpty()) {
-      builder.connectingTo(connectOptions(address, settings));
+      builder.connectingTo(connectOptions(name, address, settings));
     } else {
       builder.connectingTo(
-          () -> monitor.locatePrimary().map(primary -> connectOptions(primary, settings)));
+          () -> monitor.locatePrimary().map(primary -> connectOptions(name, primary, settings)));
     }
     return builder
         .withConnectHandler(connection -> {
@@ -73,8 +77,9 @@ public final class PgPoolFactory {
   }
 
   private static SqlConnectOptions connectOptions(
-      PgConnectionConfig server, Map<String, String> settings) {
+      String poolName, PgConnectionConfig server, Map<String, String> settings) {
     var options = server.connectOptions();
+    options.setMetricsName(poolName);
     // A disabled scan method inflates cost estimates, so PostgreSQL would JIT-compile statements
     // that
     // run in a millisecond. The embedded server turns JIT off; other servers have it on by default.

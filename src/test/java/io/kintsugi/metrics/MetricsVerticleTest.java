@@ -57,7 +57,11 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostTree;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.vertx.core.Context;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -70,6 +74,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -86,7 +92,7 @@ class MetricsVerticleTest {
   private static final Instant AT = Instant.parse("2024-01-15T10:30:00Z");
   private static final int MAX_POLLS = 1_000;
 
-  private final Vertx vertx = Vertx.vertx();
+  private final Vertx vertx = ProcessMeters.vertxBuilder().build();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
   private volatile HealQueueStats queue = new HealQueueStats(1, 2, 3, 4, 49, 1);
   private volatile boolean catalogDown;
@@ -361,17 +367,15 @@ class MetricsVerticleTest {
 
   @Test
   void requestRatesCoverTheLastMinute() {
-    var window = new RequestRateWindow();
-    window.add(
-        new Usage(
-            "s3",
-            Map.of(
-                "requests_total{status=\"2xx\"}",
-                90L,
-                "request_duration_millis_total{method=\"GET\"}",
-                240L)),
-        0);
-    window.add(new Usage("rest", Map.of("requests_total{status=\"5xx\"}", 30L)), 30);
+    var meters = new SimpleMeterRegistry();
+    var window = new RequestRateWindow(meters, 0);
+    var s3 = meters.timer(MetricsContract.S3_REQUEST_TIMER, "status", "2xx");
+    var rest =
+        meters.timer("vertx.http.server.response.time", "server_name", "rest", "code", "503");
+    for (int i = 0; i < 120; i++) {
+      (i < 90 ? s3 : rest).record(i % 2 == 0 ? 3_500 : 500, TimeUnit.MICROSECONDS);
+    }
+    window.sample(30);
     assertThat(window.summarize(59).values())
         .isEqualTo(
             Map.of(
@@ -450,13 +454,23 @@ class MetricsVerticleTest {
     deploy();
     bus.publish(
         MetricsContract.USAGE_COUNTED,
-        new Usage("s3", Map.of("requests_total{method=\"GET\",status=\"2xx\"}", 1L)));
-    var text = scrapeUntil("kintsugi_s3_requests_total");
+        new Usage("object", Map.of("hedges_refused_total{why=\"budget\"}", 1L)));
+    var text = scrapeUntil("kintsugi_object_hedges_refused_total");
     var types = text.lines().filter(line -> line.startsWith("# TYPE ")).toList();
     assertThat(types).doesNotHaveDuplicates();
     assertThat(text.lines().filter(line -> !line.isEmpty() && !line.startsWith("#")))
         .allMatch(line ->
             line.matches("[a-zA-Z_:][\\w:]*(\\{[^{}]*})? (NaN|[+-]?Inf|-?[0-9.]+(E-?[0-9]+)?)"));
+  }
+
+  @Test
+  void scrapeDoesNotReadMetersOnAnEventLoop() {
+    var onEventLoop = new CopyOnWriteArraySet<Boolean>();
+    Gauge.builder("probe", () -> onEventLoop.add(Context.isOnEventLoopThread()) ? 1 : 0)
+        .register(ProcessMeters.registry(vertx));
+    deploy();
+    assertThat(scrape()).contains("\nprobe ");
+    assertThat(onEventLoop).containsExactly(false);
   }
 
   @Test

@@ -157,7 +157,11 @@ class AnalyticsClusterIT {
     awaitThreeReplicas();
     assertThat(control.get("/analytics").status()).isEqualTo(401);
     assertThat(call(control, "GET", "/metrics").response().body())
-        .contains("node_up{worker=\"3\"} 1");
+        .contains(
+            "node_up{worker=\"3\"} 1",
+            "\nvertx_eventbus_bytes_written_count ",
+            "\nvertx_http_server_requests_total{",
+            "\njvm_threads_live_threads ");
     await().atMost(TIMEOUT).until(() -> insert(1).status() == 200);
     int leader =
         Integer.parseInt(insert(1).json().getString("worker_node").substring("worker-".length()));

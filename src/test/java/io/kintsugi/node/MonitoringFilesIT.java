@@ -59,7 +59,7 @@ class MonitoringFilesIT {
             assertThat(scrape())
                 .contains(
                     "kintsugi_s3_sent_bytes_total",
-                    "kintsugi_rest_requests_total",
+                    "vertx_http_server_requests_total",
                     "kintsugi_objects_total",
                     "kintsugi_heal_stalled"));
   }
@@ -100,6 +100,25 @@ class MonitoringFilesIT {
     assertThat(components.at("/database/status").asText()).isEqualTo("healthy");
     assertThat(components.at("/scst/status").asText()).isEqualTo("healthy");
     assertThat(components.at("/storage/status").asText()).isIn("healthy", "degraded");
+  }
+
+  @Test
+  @DisplayName("A11: the meters of Vert.x and the S3 histograms are exported")
+  void exportsVertxMetersAndS3Histograms() throws Exception {
+    var text = scrape();
+    assertThat(text)
+        .contains(
+            "kintsugi_s3_request_duration_seconds_bucket{operation=\"GetObject\",status=\"2xx\",le=\"120.0\"} 1\n",
+            "kintsugi_s3_request_duration_seconds_count{operation=\"PutObject\",status=\"2xx\"} 1\n",
+            "vertx_http_server_requests_total{code=\"200\",server_name=\"s3\"} ",
+            "vertx_http_server_requests_total{code=\"200\",server_name=\"rest\"} ",
+            "vertx_pool_in_use{pool_name=\"compute\",pool_type=\"worker\"} ",
+            "vertx_pool_in_use{pool_name=\"catalog-commit\",pool_type=\"sql\"} ")
+        .containsPattern("vertx_eventbus_processed_total [1-9]")
+        .containsPattern(
+            "vertx_sql_processing_time_seconds_count.client_namespace=\"catalog\". [1-9]");
+    // The history of a name that changes with every start would grow without limit.
+    assertThat(matches("pool_name=\"([^\"]*)", text)).allMatch(name -> name.matches("[a-z.-]+"));
   }
 
   @Test
@@ -150,12 +169,12 @@ class MonitoringFilesIT {
   }
 
   private static void assertExported(String expression, List<String> samples) {
-    var labels = new ArrayList<>(matches("(\\w+)=\"", expression));
+    var labels = new ArrayList<>(matches("(\\w+)(?:=|=~|!=)\"", expression));
     matches("by \\(([^)]*)\\)", expression)
         .forEach(list -> labels.addAll(List.of(list.split(", ", -1))));
     // Prometheus adds these.
     labels.removeAll(List.of("job", "instance"));
-    for (var metric : matches("\\b((?:kintsugi|jvm)_\\w+)", expression)) {
+    for (var metric : matches("\\b((?:kintsugi|jvm|vertx)_\\w+)", expression)) {
       assertThat(samples)
           .filteredOn(sample -> sample.startsWith(metric + " ") || sample.startsWith(metric + "{"))
           .as("%s with labels %s", metric, labels)

@@ -2,6 +2,7 @@ package io.kintsugi.s3;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -24,7 +25,7 @@ public final class S3GatewayFixture implements AutoCloseable {
   private static final StaticCredentialsProvider CREDENTIALS =
       StaticCredentialsProvider.create(AwsBasicCredentials.create(ACCESS_KEY, SECRET_KEY));
 
-  public final Vertx vertx = Vertx.vertx();
+  public final Vertx vertx = ProcessMeters.vertxBuilder().build();
   public final S3FakeStorage storage = new S3FakeStorage();
   public final int port;
 
@@ -51,6 +52,10 @@ public final class S3GatewayFixture implements AutoCloseable {
 
   private static void await(Future<?> future) {
     future.toCompletionStage().toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join();
+  }
+
+  public String scrape() {
+    return ProcessMeters.scrape(vertx).await();
   }
 
   URI endpoint() {

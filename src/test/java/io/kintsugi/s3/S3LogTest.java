@@ -2,15 +2,12 @@ package io.kintsugi.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.http.S3Exchange;
-import io.vertx.core.json.JsonObject;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
+import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
@@ -78,21 +75,18 @@ class S3LogTest {
   @Test
   @DisplayName("D3: an aborted response counts as a server error")
   void countsAbortedResponseAsError() throws Exception {
-    var failed = new LinkedBlockingQueue<Usage>();
-    var bus = VertxEnvironment.of(gateway.vertx, new JsonObject()).bus();
-    bus.subscribe(
-        MetricsContract.USAGE_COUNTED,
-        usage -> {
-          if (usage.increments().containsKey("requests_total{method=\"GET\",status=\"5xx\"}")) {
-            failed.add(usage);
-          }
-        });
-    bus.registered().await();
+    var failed =
+        "kintsugi_s3_request_duration_seconds_count{operation=\"GetObject\",status=\"5xx\"}";
+    Supplier<List<String>> counted =
+        () -> gateway.scrape().lines().filter(line -> line.startsWith(failed)).toList();
+    var before = counted.get();
     s3.putObject(
         b -> b.bucket(BUCKET).key("fault/midway"), RequestBody.fromBytes(new byte[20_000_000]));
     assertThatThrownBy(() -> s3.getObjectAsBytes(b -> b.bucket(BUCKET).key("fault/midway")))
         .isInstanceOf(SdkClientException.class);
-    assertThat(failed.poll(20, TimeUnit.SECONDS)).isNotNull();
+    await().until(() -> !counted.get().equals(before));
+    assertThat(gateway.scrape())
+        .contains("kintsugi_s3_requests_total{method=\"GET\",status=\"5xx\"}");
   }
 
   @Test

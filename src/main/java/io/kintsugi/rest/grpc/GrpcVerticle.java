@@ -48,7 +48,7 @@ public final class GrpcVerticle extends VerticleBase {
         .compose(contract ->
             new HttpListeners(
                     vertx,
-                    new HttpServerOptions().setIdleTimeout(IDLE_SECONDS),
+                    new HttpServerOptions().setMetricsName("grpc").setIdleTimeout(IDLE_SECONDS),
                     hosts,
                     "--grpc-port",
                     request -> handle(request, env, authenticator, contract),

@@ -140,13 +140,19 @@ public final class MetricsResource {
   }
 
   private Future<RestResponse> prometheus() {
-    return health
-        .checkComponents()
-        .compose(components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
-        .compose(result ->
-            WorkerExposition.scrape(env)
-                .otherwise("")
-                .map(analytics -> RestResponse.text(PROMETHEUS, result.text() + analytics)));
+    return withAnalytics(
+        env,
+        health
+            .checkComponents()
+            .compose(
+                components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
+            .map(MetricsContract.ScrapeResult::text));
+  }
+
+  /// Responds with a process's own Prometheus text, followed by that of analytics if it is running.
+  public static Future<RestResponse> withAnalytics(RuntimeEnvironment env, Future<String> own) {
+    return Future.all(own, WorkerExposition.scrape(env).otherwise(""))
+        .map(parts -> RestResponse.text(PROMETHEUS, String.join("", parts.<String>list())));
   }
 
   private static Scrape scrapeRequest(List<ComponentHealth> components) {

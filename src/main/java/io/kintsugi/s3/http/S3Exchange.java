@@ -11,7 +11,6 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.HttpRequestMetrics;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
@@ -40,10 +39,13 @@ public final class S3Exchange {
 
   private static final int MIN_SERVER_ERROR_STATUS = 500;
 
+  /// The status for metrics if the connection closed before any response, as in nginx.
+  private static final int CLIENT_CLOSED_STATUS = 499;
+
   private final RuntimeEnvironment env;
   private final HttpServerRequest request;
   private final ConnectionIdleTracker idleTracker;
-  private final HttpRequestMetrics metrics;
+  private final S3RequestMetrics metrics;
   private final String id;
   private final long startNanos;
   private final boolean expectsContinue;
@@ -64,7 +66,7 @@ public final class S3Exchange {
       RuntimeEnvironment env,
       HttpServerRequest request,
       ConnectionIdleTracker idleTracker,
-      HttpRequestMetrics metrics) {
+      S3RequestMetrics metrics) {
     this.env = env;
     this.request = request;
     this.idleTracker = idleTracker;
@@ -184,8 +186,9 @@ public final class S3Exchange {
   }
 
   private void recordMetrics() {
-    int status = lateErrorStatus == 0 ? response().getStatusCode() : lateErrorStatus;
-    metrics.recordRequest(request.method().name(), status, env.nanos() - startNanos);
+    int sentStatus = responseStarted ? response().getStatusCode() : CLIENT_CLOSED_STATUS;
+    int status = lateErrorStatus == 0 ? sentStatus : lateErrorStatus;
+    metrics.recordRequest(operation, request.method().name(), status, env.nanos() - startNanos);
     metrics.recordBytes(request.bytesRead(), response().bytesWritten());
   }
 

@@ -4,19 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.SigV4;
-import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.RawS3Client;
 import io.kintsugi.s3.S3FakeStorage;
 import io.kintsugi.s3.S3GatewayFixture;
 import io.kintsugi.s3.auth.ChunkSigner;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
@@ -355,31 +350,5 @@ class S3WireTest {
       client.send("\r\n0;chunk-signature=" + last + "\r\n\r\n");
       return client.receive();
     }
-  }
-
-  @Test
-  void publishesUsageMetrics() throws Exception {
-    var published = new CompletableFuture<Map<String, Long>>();
-    gateway.vertx.runOnContext(_ ->
-        VertxEnvironment.of(gateway.vertx, new JsonObject())
-            .bus()
-            .subscribe(
-                MetricsContract.USAGE_COUNTED,
-                usage -> {
-                  if (usage
-                      .increments()
-                      .containsKey("requests_total{method=\"HEAD\",status=\"2xx\"}")) {
-                    published.complete(usage.increments());
-                  }
-                }));
-    for (int i = 0; i < 300 && !published.isDone(); i++) {
-      s3.headBucket(b -> b.bucket("b-1"));
-      try {
-        published.get(100, TimeUnit.MILLISECONDS);
-      } catch (java.util.concurrent.TimeoutException e) {
-        assertThat(i).isLessThan(299);
-      }
-    }
-    assertThat(published.get(1, TimeUnit.SECONDS)).containsKeys("sent_bytes_total");
   }
 }
