@@ -15,7 +15,7 @@ paths:
           schema: {$ref: "#/components/schemas/Duration", default: "1h"}
         - name: metrics
           in: query
-          description: Comma-separated metric names, with or without unit suffix; default all
+          description: Comma-separated metric names, with or without unit suffix, and keys of user metrics; default all
           explode: false
           schema: {type: array, items: {type: string}}
         - name: format

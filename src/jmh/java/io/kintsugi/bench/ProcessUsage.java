@@ -28,6 +28,19 @@ final class ProcessUsage {
     return ticks * TICK_MICROS;
   }
 
+  /// Returns the user and system time of a JVM's live JIT compiler threads.
+  static long compilerMicros(ProcessHandle jvm) throws IOException {
+    try (var tasks = Files.list(Path.of("/proc", Long.toString(jvm.pid()), "task"))) {
+      return tasks
+          .map(task -> read(jvm, "task/" + task.getFileName() + "/stat"))
+          .filter(stat -> stat.contains(" CompilerThre)"))
+          .map(stat -> stat.substring(stat.lastIndexOf(')') + 2).split(" "))
+          .mapToLong(
+              fields -> (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * TICK_MICROS)
+          .sum();
+    }
+  }
+
   static long residentBytes(List<ProcessHandle> roots) {
     return sum(roots, "Rss:");
   }

@@ -33,6 +33,7 @@ public final class AnalyticsControlVerticle extends VerticleBase {
         new PartitionRouter(env, directory, config().getLong("writeTimeoutMillis", 10_000L));
     bus.handle(AnalyticsContract.INGEST, router::ingest);
     bus.handle(AnalyticsContract.AGGREGATE, router::aggregate);
+    bus.handle(AnalyticsContract.GET_LATEST_SAMPLES, router::latest);
     bus.handle(AnalyticsContract.EXPORT_HISTORY, router::exportHistory);
     bus.handle(AnalyticsContract.RESTORE_HISTORY, router::restoreHistory);
     bus.handle(

@@ -10,12 +10,15 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ExportHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.AppendBatch;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.QueryLatest;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.QueryPartition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -26,6 +29,7 @@ import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -177,29 +181,71 @@ final class PartitionRouter {
         metric == null
             ? IntStream.range(0, AnalyticsContract.PARTITIONS).boxed().toList()
             : List.of(partitionOf(metric));
-    var parts =
-        partitions.stream()
-            .map(partition ->
-                query(new QueryPartition(partition, query), directory.replicas(partition)))
-            .toList();
+    var parts = partitions.stream().map(partition -> query(partition, query)).toList();
     return Future.all(parts).map(_ -> merge(parts.stream().map(Future::result).toList()));
   }
 
-  /// Tries the replicas in order. A partition that has none counts as empty and incomplete.
-  private Future<AggregateResult> query(
-      QueryPartition request, List<WorkerDirectory.Placement> replicas) {
+  /// A partition that has no replica counts as empty and incomplete.
+  private Future<AggregateResult> query(int partition, AggregateQuery query) {
+    var nothing = new Aggregates(new GroupSummary(Map.of(), EMPTY, List.of()), List.of());
+    return callAnyReplica(
+        AnalyticsWorkerContract.QUERY_PARTITION,
+        new QueryPartition(partition, query),
+        directory.replicas(partition),
+        new AggregateResult(nothing, List.of(partition), 0, 0));
+  }
+
+  /// Tries the replicas in order, and returns `fallback` if none answers.
+  private <Q extends Record, A extends Record> Future<A> callAnyReplica(
+      RpcMethod<Q, A> call, Q request, List<WorkerDirectory.Placement> replicas, A fallback) {
     if (replicas.isEmpty()) {
-      var nothing = new Aggregates(new GroupSummary(Map.of(), EMPTY, List.of()), List.of());
-      return Future.succeededFuture(
-          new AggregateResult(nothing, List.of(request.partition()), 0, 0));
+      return Future.succeededFuture(fallback);
     }
-    var member = replicas.getFirst().worker().member();
     return env.bus()
-        .request(AnalyticsWorkerContract.QUERY_PARTITION.at(member), request)
+        .request(call.at(replicas.getFirst().worker().member()), request)
         .recover(cause ->
             RetryPolicy.isRetryable(KintsugiException.from(cause))
-                ? query(request, replicas.subList(1, replicas.size()))
+                ? callAnyReplica(call, request, replicas.subList(1, replicas.size()), fallback)
                 : Future.failedFuture(cause));
+  }
+
+  Future<LatestSamples> latest(LatestQuery query) {
+    var partitions =
+        query.keys().isEmpty()
+            ? IntStream.range(0, AnalyticsContract.PARTITIONS)
+            : query.keys().stream().mapToInt(PartitionRouter::partitionOf).distinct();
+    var parts =
+        partitions
+            .mapToObj(partition ->
+                callAnyReplica(
+                    AnalyticsWorkerContract.QUERY_LATEST,
+                    new QueryLatest(partition, query),
+                    directory.replicas(partition),
+                    new LatestSamples(List.of(), 0, true)))
+            .toList();
+    return Future.all(parts).map(all -> mergeLatest(all.list()));
+  }
+
+  /// Takes one series of each key in turn until the limit is reached, and sorts them by key.
+  private static LatestSamples mergeLatest(List<LatestSamples> parts) {
+    record Ranked(int rank, Sample sample) {}
+    var ranks = new HashMap<String, Integer>();
+    var ranked = new ArrayList<Ranked>();
+    long total = 0;
+    for (var part : parts) {
+      total += part.samples().size() + part.omittedSeries();
+      part.samples()
+          .forEach(one -> ranked.add(new Ranked(ranks.merge(one.key(), 1, Integer::sum), one)));
+    }
+    var samples =
+        ranked.stream()
+            .sorted(Comparator.comparingInt(Ranked::rank))
+            .limit(LatestSamples.MAX_SERIES)
+            .map(Ranked::sample)
+            .sorted(Comparator.comparing(Sample::key))
+            .toList();
+    return new LatestSamples(
+        samples, total - samples.size(), parts.stream().anyMatch(LatestSamples::partial));
   }
 
   private AggregateResult merge(List<AggregateResult> parts) {

@@ -4,15 +4,17 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.analytics.raft.ReplicaSet;
 import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.analytics.store.SampleDatabase;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
-import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerCounters;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.AppendBatch;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract.QueryLatest;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -78,6 +80,7 @@ final class WorkerRequestHandler {
         AnalyticsWorkerContract.EXPORT_PARTITION.at(member),
         request ->
             queryPool.run(() -> storage.replicas().database().exportHistory(request.partition())));
+    bus.handle(AnalyticsWorkerContract.QUERY_LATEST.at(member), this::latest);
     bus.handle(AnalyticsWorkerContract.COMPUTE, this::compute);
   }
 
@@ -141,8 +144,28 @@ final class WorkerRequestHandler {
                 query));
   }
 
-  /// A replica that cannot confirm that it leads still answers, but its result is incomplete.
   private Future<AggregateResult> query(List<Integer> partitions, AggregateQuery query) {
+    return read(
+        partitions,
+        (database, unconfirmed) ->
+            new AggregateResult(database.aggregate(partitions, query), unconfirmed, 1, 1));
+  }
+
+  private Future<LatestSamples> latest(QueryLatest request) {
+    return read(
+        List.of(request.partition()),
+        (database, unconfirmed) -> {
+          var found = database.latest(request.partition(), request.query());
+          return new LatestSamples(found.samples(), found.omittedSeries(), !unconfirmed.isEmpty());
+        });
+  }
+
+  private interface DatabaseRead<T> {
+    T run(SampleDatabase database, List<Integer> unconfirmedPartitions) throws SQLException;
+  }
+
+  /// A replica that cannot confirm that it leads still answers, but its result is incomplete.
+  private <T> Future<T> read(List<Integer> partitions, DatabaseRead<T> read) {
     if (pendingQueries >= MAX_PENDING_QUERIES) {
       throw KintsugiException.of(FailureCode.QUEUE_FULL, "Too many analytics queries are waiting");
     }
@@ -161,17 +184,15 @@ final class WorkerRequestHandler {
               }));
     }
     return Future.join(confirmations)
-        .transform(_ -> queryPool.run(() -> scan(replicas, partitions, query)))
-        .map(aggregates -> new AggregateResult(aggregates, List.copyOf(unconfirmed), 1, 1))
+        .transform(_ -> queryPool.run(() -> scan(replicas, List.copyOf(unconfirmed), read)))
         .onComplete(_ -> pendingQueries--);
   }
 
-  private static Aggregates scan(
-      ReplicaSet replicas, List<Integer> partitions, AggregateQuery query) {
+  private static <T> T scan(ReplicaSet replicas, List<Integer> unconfirmed, DatabaseRead<T> read) {
     try {
-      return replicas.database().aggregate(partitions, query);
+      return read.run(replicas.database(), unconfirmed);
     } catch (SQLException e) {
-      LOG.warn("Analytics query failed partitions={} cause=\"{}\"", partitions, e.getMessage());
+      LOG.warn("Analytics query failed cause=\"{}\"", e.getMessage());
       throw new KintsugiException(
           FailureCode.STORAGE_ERROR,
           "Failed to read data. See the worker's log.",

@@ -224,7 +224,13 @@ public final class CatalogVerticle extends VerticleBase {
             idleTimeout,
             env);
     var countDb =
-        openDatabase("catalog-count", connectionConfig, COUNT_POOL_SIZE, DEFAULT_SETTINGS, COUNT_IDLE_TIMEOUT, env);
+        openDatabase(
+            "catalog-count",
+            connectionConfig,
+            COUNT_POOL_SIZE,
+            DEFAULT_SETTINGS,
+            COUNT_IDLE_TIMEOUT,
+            env);
     // Ignores rollbacks, because the journal needs its lease to recover from one.
     var leaseDb =
         new Database(

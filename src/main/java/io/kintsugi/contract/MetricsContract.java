@@ -80,9 +80,10 @@ public final class MetricsContract {
   public record ScrapeResult(String text) {}
 
   /// Queries metrics over a period that ends now. Fails with VALIDATION_ERROR for an unknown name
-  /// or a period outside 1 ms to 400 days.
+  /// or a period outside 1 ms to 400 days, and with UNAVAILABLE if analytics cannot look up a name.
   ///
-  /// @param metrics metric names, with or without unit suffix; empty selects all
+  /// @param metrics built-in names, with or without unit suffix, and keys of user metrics; empty
+  ///   selects all
   public record QueryMetrics(long periodMillis, List<String> metrics) {
     public QueryMetrics {
       metrics = List.copyOf(metrics);

@@ -73,11 +73,15 @@ final class MetricsResponseBuilder {
     if (unknown.isEmpty()) {
       return selected;
     }
-    throw invalid(
+    throw unknownNames(unknown);
+  }
+
+  static KintsugiException unknownNames(List<String> unknown) {
+    return invalid(
         "metrics",
         "contains unknown names: "
             + String.join(", ", unknown)
-            + "; expected any of: "
+            + "; expected the key of a recent user metric or any of: "
             + String.join(", ", MetricDefinition.names()));
   }
 

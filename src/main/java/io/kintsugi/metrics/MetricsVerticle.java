@@ -61,8 +61,10 @@ public final class MetricsVerticle extends VerticleBase {
     env.every(historyInterval, () -> recorder.flush().onComplete(_ -> userMetrics.refreshNames()));
     env.every(
         historyInterval.multipliedBy(5), new FillForecast(env, prometheus.registry())::refresh);
-    bus.handle(
-        MetricsContract.QUERY_METRICS, query -> stored.query(query, collector.sample(), history));
+    var queries =
+        new SystemQueryHandler(
+            query -> stored.query(query, collector.sample(), history), userMetrics);
+    bus.handle(MetricsContract.QUERY_METRICS, queries::query);
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
     conditions.start();

@@ -53,7 +53,13 @@ final class SeriesRequestHandler {
 
   private Future<SeriesList> query(QuerySeries query) {
     var inMemory = store.query(query, env.clock().millis());
-    return isUserMetric(query.metric()) ? userMetrics.query(query) : stored.extend(query, inMemory);
+    // The metric may be newer than the list of names.
+    Future<?> refreshed =
+        isBuiltIn(query.metric()) || userMetrics.contains(query.metric())
+            ? Future.succeededFuture()
+            : userMetrics.refreshNames();
+    return refreshed.compose(_ ->
+        isUserMetric(query.metric()) ? userMetrics.query(query) : stored.extend(query, inMemory));
   }
 
   private Future<List<SeriesValue>> aggregate(SeriesSelector selector) {
@@ -64,8 +70,11 @@ final class SeriesRequestHandler {
 
   /// The node's own metrics take precedence, so that stored samples cannot affect built-in rules.
   private boolean isUserMetric(String name) {
-    return userMetrics.contains(name)
-        && !names(Set.of()).names().contains(HistoryRecorder.withoutPrefix(name));
+    return userMetrics.contains(name) && !isBuiltIn(name);
+  }
+
+  private boolean isBuiltIn(String name) {
+    return names(Set.of()).names().contains(HistoryRecorder.withoutPrefix(name));
   }
 
   void record(List<MetricSample> samples) {

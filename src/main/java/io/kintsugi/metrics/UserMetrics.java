@@ -12,9 +12,13 @@ import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.contract.analytics.AnalyticsContract.WindowSummary;
 import io.kintsugi.contract.model.Aggregation;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -24,8 +28,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/// Offers the metrics that users store in analytics to charts and alert rules.
+/// Offers the metrics that users store in analytics to queries, charts and alert rules.
 final class UserMetrics {
+  /// Precedes a key that is also a built-in name. No key contains a colon.
+  static final String QUALIFIER = "user:";
+
   private static final long TIMEOUT_MILLIS = 2_000;
   private static final long STALE_MILLIS = Duration.ofMinutes(5).toMillis();
   private static final int STEPS_PER_WINDOW = 10;
@@ -44,7 +51,27 @@ final class UserMetrics {
   }
 
   boolean contains(String name) {
-    return names.contains(name);
+    return names.contains(keyOf(name));
+  }
+
+  static String keyOf(String name) {
+    return name.startsWith(QUALIFIER) ? name.substring(QUALIFIER.length()) : name;
+  }
+
+  /// Returns the newest samples in a period that ends now. Never fails: the result is partial if
+  /// analytics does not answer, and complete if the node runs without it.
+  ///
+  /// @param selected names of metrics; empty selects all
+  Future<LatestSamples> latest(List<String> selected, long periodMillis) {
+    long now = env.clock().millis();
+    var keys = selected.stream().map(UserMetrics::keyOf).toList();
+    return env.bus()
+        .request(
+            AnalyticsContract.GET_LATEST_SAMPLES,
+            new LatestQuery(keys, now - periodMillis, now + 1))
+        .otherwise(cause ->
+            new LatestSamples(
+                List.of(), 0, !KintsugiException.from(cause).is(FailureCode.UNAVAILABLE)));
   }
 
   /// Returns the metrics with samples in the last day, or the last known ones if analytics is down.
@@ -70,7 +97,7 @@ final class UserMetrics {
       String metric, Map<String, String> labels, long periodMillis, int steps) {
     long now = env.clock().millis();
     long step = Math.ceilDiv(periodMillis, steps);
-    var filter = SampleFilter.of(metric, now - periodMillis, now + 1, labels);
+    var filter = SampleFilter.of(keyOf(metric), now - periodMillis, now + 1, labels);
     return request(new AggregateQuery(filter, AggregateQuery.EACH_SERIES, step, step, false));
   }
 

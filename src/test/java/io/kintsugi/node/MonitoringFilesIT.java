@@ -117,6 +117,7 @@ class MonitoringFilesIT {
         .containsPattern("vertx_eventbus_processed_total [1-9]")
         .containsPattern(
             "vertx_sql_processing_time_seconds_count.client_namespace=\"catalog\". [1-9]");
+    assertThat(node.outputLines()).noneMatch(line -> line.contains("already registered"));
     // The history of a name that changes with every start would grow without limit.
     assertThat(matches("pool_name=\"([^\"]*)", text)).allMatch(name -> name.matches("[a-z.-]+"));
   }

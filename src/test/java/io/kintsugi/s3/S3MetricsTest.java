@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
@@ -52,7 +53,7 @@ class S3MetricsTest {
   void abandonedUploadIsNotCountedAsSuccess() throws IOException {
     try (var s3 = gateway.client();
         var presigner = gateway.presigner();
-        var socket = new Socket("127.0.0.1", gateway.port)) {
+        var socket = new Socket(InetAddress.getLoopbackAddress(), gateway.port)) {
       s3.createBucket(b -> b.bucket("photos"));
       var url =
           presigner
@@ -60,10 +61,10 @@ class S3MetricsTest {
                   p.signatureDuration(Duration.ofMinutes(5))
                       .putObjectRequest(b -> b.bucket("photos").key("one")))
               .url();
-      var head = "PUT %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n";
-      socket
-          .getOutputStream()
-          .write(head.formatted(url.getFile(), url.getAuthority()).getBytes(US_ASCII));
+      var head =
+          "PUT %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n"
+              .formatted(url.getFile(), url.getAuthority());
+      socket.getOutputStream().write(head.getBytes(US_ASCII));
       assertThat(socket.getInputStream().readNBytes(12))
           .asString(US_ASCII)
           .isEqualTo("HTTP/1.1 100");
@@ -89,7 +90,7 @@ class S3MetricsTest {
             "GET /evil#?evil# HTTP/1.1\r\nHost: evil#.s3.test\r\n",
             "GET /evil# EVIL/#.0\r\n",
             "PUT /evil#/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\nExpect: 100-continue\r\n")) {
-      try (var socket = new Socket("127.0.0.1", gateway.port)) {
+      try (var socket = new Socket(InetAddress.getLoopbackAddress(), gateway.port)) {
         socket.setSoTimeout(20_000);
         var text = request.replace("#", "" + number) + "Connection: close\r\n\r\n";
         socket.getOutputStream().write(text.getBytes(US_ASCII));

@@ -3,6 +3,8 @@ package io.kintsugi.analytics.store;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -86,6 +88,12 @@ public final class SampleDatabase implements AutoCloseable {
       }
     }
     return builder.build();
+  }
+
+  public LatestSamples latest(int partition, LatestQuery query) throws SQLException {
+    try (var connection = root.duplicate()) {
+      return LatestSampleScan.run(connection, partition, query);
+    }
   }
 
   public PartitionHistory exportHistory(int partition) throws SQLException {

@@ -28,6 +28,11 @@ public final class AnalyticsContract {
   public static final RpcMethod<AggregateQuery, AggregateResult> AGGREGATE =
       new RpcMethod<>("analytics.call.aggregate.v1", AggregateQuery.class, AggregateResult.class);
 
+  /// Returns the newest sample of each series that users have stored.
+  public static final RpcMethod<LatestQuery, LatestSamples> GET_LATEST_SAMPLES =
+      new RpcMethod<>(
+          "analytics.call.get-latest-samples.v1", LatestQuery.class, LatestSamples.class, 5_000);
+
   public static final RpcMethod<ListWorkers, WorkerList> LIST_WORKERS =
       new RpcMethod<>("analytics.call.list-workers.v1", ListWorkers.class, WorkerList.class);
 
@@ -156,6 +161,31 @@ public final class AnalyticsContract {
 
     public boolean partial() {
       return !incompletePartitions.isEmpty();
+    }
+  }
+
+  /// Selects samples outside Kintsugi's own history.
+  ///
+  /// @param keys empty selects all
+  /// @param toMillis exclusive
+  public record LatestQuery(List<String> keys, long fromMillis, long toMillis) {
+    public LatestQuery {
+      keys = List.copyOf(keys);
+    }
+  }
+
+  /// One sample per series, for at most [#MAX_SERIES] series, which are shared evenly among the
+  /// keys.
+  ///
+  /// @param partial whether a partition did not answer, or may lack acknowledged writes
+  public record LatestSamples(List<Sample> samples, long omittedSeries, boolean partial) {
+    public static final int MAX_SERIES = 1_000;
+
+    /// The name under which `omittedSeries` is exported.
+    public static final String OMITTED_METRIC = "user_series_omitted";
+
+    public LatestSamples {
+      samples = List.copyOf(samples);
     }
   }
 

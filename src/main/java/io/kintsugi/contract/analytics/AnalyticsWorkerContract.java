@@ -4,6 +4,8 @@ import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.contract.analytics.AnalyticsContract.ExportHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
@@ -30,6 +32,10 @@ public final class AnalyticsWorkerContract {
   public static final RpcMethod<QueryPartition, AggregateResult> QUERY_PARTITION =
       new RpcMethod<>(
           "analytics.call.query-partition.v1", QueryPartition.class, AggregateResult.class, 20_000);
+
+  public static final RpcMethod<QueryLatest, LatestSamples> QUERY_LATEST =
+      new RpcMethod<>(
+          "analytics.call.query-latest.v1", QueryLatest.class, LatestSamples.class, 4_000);
 
   public static final RpcMethod<ExportHistory, PartitionHistory> EXPORT_PARTITION =
       new RpcMethod<>(
@@ -67,6 +73,8 @@ public final class AnalyticsWorkerContract {
   public record AppendBatch(int partition, InlineBytes entry, boolean checked) {}
 
   public record QueryPartition(int partition, AggregateQuery query) {}
+
+  public record QueryLatest(int partition, LatestQuery query) {}
 
   public record JoinPartition(int partition) {}
 

@@ -60,6 +60,8 @@ public final class LoggingConfigurator {
     var root = context.getLogger(Logger.ROOT_LOGGER_NAME);
     root.detachAndStopAllAppenders();
     root.addAppender(console);
+    // Vert.x looks up a gauge by registering it again, which Micrometer logs for every bus message.
+    context().getLogger("io.micrometer.core.instrument.MeterRegistry").setLevel(Level.ERROR);
     levels.forEach(LoggingConfigurator::setLevel);
   }
 

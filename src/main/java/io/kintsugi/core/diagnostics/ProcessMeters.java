@@ -23,6 +23,7 @@ import io.vertx.micrometer.MicrometerMetricsFactory;
 import io.vertx.micrometer.MicrometerMetricsOptions;
 import io.vertx.micrometer.impl.MicrometerMetrics;
 import java.util.EnumSet;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -36,12 +37,14 @@ public final class ProcessMeters {
   /// `bin/bench meters` turns the meters off to measure their cost.
   private static final boolean DISABLED = Boolean.getBoolean("kintsugi.meters.disabled");
 
-  /// `promtool check metrics` rejects the first two names. The third gauge drifts, because Vert.x
-  /// never subtracts a request that is answered before its body arrives. They are removed from the
-  /// text, because a meter filter would make every request take the registry's lock.
+  /// `promtool check metrics` rejects the first two names. The others are inaccurate: Vert.x can
+  /// count a reset twice, and never subtracts a request that is answered before its body arrives.
+  /// They are removed from the text, because with a meter filter every request would take the
+  /// registry's lock.
   private static final Pattern HIDDEN =
       Pattern.compile(
-          "(# \\w+ )?(system_cpu_count|process_cpu_time|vertx_http_server_active_requests)");
+          "(# \\w+ )?(system_cpu_count|process_cpu_time"
+              + "|vertx_http_server_(active_requests|request_resets))");
 
   private ProcessMeters() {}
 
@@ -97,13 +100,15 @@ public final class ProcessMeters {
     if (!(registry(vertx) instanceof PrometheusMeterRegistry registry)) {
       return Future.succeededFuture("");
     }
-    return vertx.executeBlocking(
-        () ->
-            registry
-                .scrape()
-                .lines()
-                .filter(line -> !HIDDEN.matcher(line).lookingAt())
-                .collect(Collectors.joining("\n", "", "\n")),
-        false);
+    return vertx
+        .executeBlocking(
+            () ->
+                registry
+                    .scrape()
+                    .lines()
+                    .filter(line -> !HIDDEN.matcher(line).lookingAt())
+                    .collect(Collectors.joining("\n", "", "\n")),
+            false)
+        .map(Objects::requireNonNull);
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scrape;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.analytics.UserMetricExposition;
 import io.kintsugi.rest.analytics.WorkerExposition;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -150,8 +151,13 @@ public final class MetricsResource {
   }
 
   /// Responds with a process's own Prometheus text, followed by that of analytics if it is running.
+  /// Analytics is asked afterwards, so that its queries do not show in the gauges of its pool.
   public static Future<RestResponse> withAnalytics(RuntimeEnvironment env, Future<String> own) {
-    return Future.all(own, WorkerExposition.scrape(env).otherwise(""))
+    return own.compose(_ ->
+            Future.all(
+                own,
+                WorkerExposition.scrape(env).otherwise(""),
+                UserMetricExposition.scrape(env).otherwise("")))
         .map(parts -> RestResponse.text(PROMETHEUS, String.join("", parts.<String>list())));
   }
 
