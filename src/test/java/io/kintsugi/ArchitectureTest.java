@@ -273,6 +273,8 @@ class ArchitectureTest {
             .filter(field -> field.getOwner().getPackageName().startsWith(BASE + ".contract"))
             .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
             .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
+            // Each periodic job serves this call under its own address.
+            .filter(method -> !method.equals("JobContract.GET_JOB"))
             .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));

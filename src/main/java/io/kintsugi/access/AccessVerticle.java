@@ -3,9 +3,11 @@ package io.kintsugi.access;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
@@ -14,10 +16,7 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.
 ///
@@ -27,7 +26,6 @@ import org.slf4j.LoggerFactory;
 /// - `dataDir`: holds the copy of the initial credentials
 /// - `adminToken`: an optional token of the built-in user, which is never stored
 public final class AccessVerticle extends VerticleBase {
-  private static final Logger LOG = LoggerFactory.getLogger(AccessVerticle.class);
   private static final int POOL_SIZE = 3;
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
 
@@ -99,22 +97,24 @@ public final class AccessVerticle extends VerticleBase {
               request ->
                   audit.expire(
                       env.clock().instant().minusMillis(request.ageMillis()), request.dryRun()));
-          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> initial.checkRevocations());
+          var fileCheck =
+              new PeriodicJob(env, TaskKind.CREDENTIAL_FILE_CHECK, initial::dropRevoked)
+                  .every(REVOCATION_CHECK_INTERVAL)
+                  .start();
+          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> fileCheck.runNow());
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
               configured -> resolver.setConfiguredToken(configured.adminToken()));
-          env.every(REVOCATION_CHECK_INTERVAL, initial::checkRevocations);
-          env.every(PURGE_INTERVAL, () -> purge(credentials, env.clock().instant()));
+          new PeriodicJob(env, TaskKind.CREDENTIAL_PURGE, () -> purge(credentials, env))
+              .every(PURGE_INTERVAL)
+              .withBackoff()
+              .start();
           return bus.registered();
         });
   }
 
-  private static void purge(CredentialRepository credentials, Instant now) {
-    credentials
-        .removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION))
-        .onFailure(cause ->
-            LOG.warn(
-                "Cannot purge expired credentials cause=\"{}\"",
-                KintsugiException.from(cause).text()));
+  private static Future<?> purge(CredentialRepository credentials, RuntimeEnvironment env) {
+    return credentials.removeExpiredBefore(
+        env.clock().instant().minus(EXPIRED_CREDENTIAL_RETENTION));
   }
 }

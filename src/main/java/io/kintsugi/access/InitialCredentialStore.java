@@ -44,7 +44,6 @@ final class InitialCredentialStore {
   private final CredentialIssuer issuer;
   private final KeyedSerialExecutor updates = new KeyedSerialExecutor();
   private List<StoredCredential> saved = List.of();
-  private boolean checking;
 
   InitialCredentialStore(
       Vertx vertx, Path dataDirectory, CredentialRepository repository, CredentialIssuer issuer) {
@@ -126,16 +125,6 @@ final class InitialCredentialStore {
           // The secret must reach the operator even if the copy cannot be written.
           return save(credentials).otherwiseEmpty().map(Optional.of(issued));
         });
-  }
-
-  /// Runs [#dropRevoked] in the background, unless an update is still waiting for the database.
-  void checkRevocations() {
-    if (!checking) {
-      checking = true;
-      dropRevoked()
-          .onComplete(_ -> checking = false)
-          .onFailure(cause -> LOG.debug("Cannot check the initial credentials", cause));
-    }
   }
 
   /// Removes the credentials from the file that the database no longer holds unchanged.

@@ -5,11 +5,13 @@ import io.kintsugi.alert.rule.Observations;
 import io.kintsugi.alert.rule.RuleEngine;
 import io.kintsugi.alert.store.AlertStore;
 import io.kintsugi.alert.store.AlertStore.Repositories;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -40,7 +42,6 @@ final class AlertEvaluator {
   private final AlertConfig config;
   private final Runnable onNotificationsQueued;
   private final MetricsObserver metrics;
-  private boolean failing;
 
   AlertEvaluator(
       LeaseTerm term, AlertStore store, AlertConfig config, Runnable onNotificationsQueued) {
@@ -52,35 +53,33 @@ final class AlertEvaluator {
   }
 
   void start() {
-    term.after(config.evaluationInterval(), this::evaluate);
-    term.every(PURGE_INTERVAL, this::purge);
+    new PeriodicJob(term, TaskKind.ALERT_EVALUATION, this::evaluate)
+        .firstAfter(config.evaluationInterval())
+        .pausing(config::evaluationInterval)
+        .start();
+    new PeriodicJob(term, TaskKind.ALERT_PURGE, this::purge)
+        .every(PURGE_INTERVAL)
+        .withBackoff()
+        .start();
     term.bus()
         .handle(
             RetentionContract.EXPIRE_ALERTS,
             request -> store.inTransaction(db -> db.alerts().expire(request)));
   }
 
-  private void evaluate() {
+  private Future<?> evaluate() {
     long startNanos = term.nanos();
-    store
+    return store
         .inTransaction(db -> db.rules().load())
         .compose(
             rules -> metrics.observe(rules.values().stream().filter(AlertRule::enabled).toList()))
         .compose(observations -> store.exclusively(db -> apply(db, observations)))
         .onSuccess(transition -> {
-          failing = false;
           announce(transition);
           onNotificationsQueued.run();
           LOG.debug(
               "Alert rules evaluated elapsedMillis={}", (term.nanos() - startNanos) / 1_000_000);
-        })
-        .onFailure(cause -> {
-          if (!failing && term.isHeld()) {
-            LOG.warn("Failed to evaluate alert rules error={}", cause.toString());
-          }
-          failing = true;
-        })
-        .onComplete(_ -> term.after(config.evaluationInterval(), this::evaluate));
+        });
   }
 
   /// Reads the rules again, because they may have changed while the metrics were fetched.
@@ -162,11 +161,8 @@ final class AlertEvaluator {
     }
   }
 
-  private void purge() {
-    store
-        .inTransaction(
-            db -> Future.all(db.alerts().purge(), db.silences().purge(), db.outbox().purge()))
-        .onFailure(
-            cause -> LOG.warn("Failed to purge the alert history error={}", cause.toString()));
+  private Future<?> purge() {
+    return store.inTransaction(
+        db -> Future.all(db.alerts().purge(), db.silences().purge(), db.outbox().purge()));
   }
 }

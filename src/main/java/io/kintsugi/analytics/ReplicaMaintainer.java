@@ -3,6 +3,7 @@ package io.kintsugi.analytics;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerCounters;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.Founder;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.JoinPartition;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
@@ -83,7 +85,11 @@ final class ReplicaMaintainer {
         });
     bus.handle(AnalyticsWorkerContract.EXCLUDE_WORKER.at(storage.member()), this::exclude);
     env.after(Duration.ofMillis(config.getLong("startDelayMillis", 0L)), this::tick);
-    env.every(setting("rollUpMillis", Duration.ofHours(1)), this::rollUp);
+    new PeriodicJob(env, TaskKind.ANALYTICS_ROLLUP, this::rollUp)
+        .every(setting("rollUpMillis", Duration.ofHours(1)))
+        .withBackoff()
+        .stalledAfter(Duration.ofHours(1))
+        .start();
   }
 
   private Duration setting(String name, Duration fallback) {
@@ -235,8 +241,9 @@ final class ReplicaMaintainer {
     };
   }
 
-  /// While the retention policy cannot be read, samples are rolled up but not deleted.
-  private void rollUp() {
+  /// While the retention policy cannot be read, samples are rolled up but not deleted. Without the
+  /// retention policy, rolls up but expires nothing, and then fails.
+  private Future<?> rollUp() {
     var configured = config.getLong("hourRetentionMillis");
     var retentionMillis =
         configured != null
@@ -244,14 +251,13 @@ final class ReplicaMaintainer {
             : env.bus()
                 .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(null))
                 .map(RetentionPolicy::metricsMillis);
-    retentionMillis
-        .onFailure(cause ->
-            LOG.warn("Cannot read the retention of metrics cause=\"{}\"", cause.getMessage()))
+    return retentionMillis
         .otherwise(Long.MAX_VALUE)
-        .onSuccess(this::proposeRollUp);
+        .compose(this::proposeRollUp)
+        .compose(_ -> retentionMillis);
   }
 
-  private void proposeRollUp(long retentionMillis) {
+  private Future<?> proposeRollUp(long retentionMillis) {
     long now = env.clock().millis();
     long rawMillis = setting("rawRetentionMillis", Duration.ofDays(7)).toMillis();
     long minuteMillis = setting("minuteRetentionMillis", Duration.ofDays(14)).toMillis();
@@ -260,16 +266,14 @@ final class ReplicaMaintainer {
             now - Math.min(rawMillis, retentionMillis),
             now - Math.min(minuteMillis, retentionMillis),
             now - retentionMillis);
-    for (var replica : replicas) {
-      if (replica.leads()) {
-        WorkerRequestHandler.awaitRaft(() ->
-                storage.replicas().append(replica.partition(), ByteBuffer.wrap(command.encode())))
-            .onFailure(cause ->
-                LOG.warn(
-                    "Roll-up failed partition={} cause=\"{}\"",
-                    replica.partition(),
-                    cause.getMessage()));
-      }
-    }
+    return Future.join(
+        replicas.stream()
+            .filter(replica -> replica.leads())
+            .map(replica ->
+                WorkerRequestHandler.awaitRaft(() ->
+                    storage
+                        .replicas()
+                        .append(replica.partition(), ByteBuffer.wrap(command.encode()))))
+            .toList());
   }
 }

@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 /// Bus API for writing and deleting files in federated buckets. A read-only tree rejects changes
 /// with FORBIDDEN (`what=read-only`).
 public final class TreeWriteContract {
+  /// The internal bucket in which multipart uploads to trees are assembled.
+  public static final String STAGING_BUCKET = ".trees";
+
   public static final Topic<EntryChanged> ENTRY_CHANGED =
       new Topic<>("federation.event.entry-changed.v1", EntryChanged.class);
 

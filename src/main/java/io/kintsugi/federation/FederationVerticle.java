@@ -25,6 +25,7 @@ import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
+import io.kintsugi.federation.write.StagedUploadCleaner;
 import io.kintsugi.federation.write.TreeDirectoryWriter;
 import io.kintsugi.federation.write.TreeFileDeleter;
 import io.kintsugi.federation.write.TreeFileWriter;
@@ -113,6 +114,7 @@ public final class FederationVerticle extends VerticleBase {
                   new ReplicaSynchronizer(
                       term,
                       registry,
+                      origins,
                       locator,
                       replicaVerifier,
                       syncClient,
@@ -135,6 +137,7 @@ public final class FederationVerticle extends VerticleBase {
               registerWriteHandlers(term, registry, origins, locator, keyQueue, metadataCache);
               verifier.start(tickMillis);
               healer.start();
+              StagedUploadCleaner.start(term);
               synchronizer.start(tickMillis);
               return Future.succeededFuture();
             });

@@ -1,13 +1,17 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.job.JobMonitor;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.GcContract.CompactionStats;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +29,8 @@ final class CompactionScheduler {
   private final Duration period;
   private final WriteSessionManager sessions;
   private final Map<String, PackCompactor> compactors = new HashMap<>();
+  private final JobMonitor monitor;
+  private @Nullable String passError;
   private long lastRunNanos;
   private boolean hasRun;
   private boolean examineAll;
@@ -38,6 +44,26 @@ final class CompactionScheduler {
     this.livePercent = livePercent;
     this.period = period;
     sessions = new WriteSessionManager(env, "collect");
+    monitor =
+        new JobMonitor(env, TaskKind.COMPACTION, null).stalledAfter(GarbageCollector.STALL_LIMIT);
+  }
+
+  void start() {
+    monitor.serve(env.bus());
+  }
+
+  void recordProgress() {
+    monitor.recordProgress();
+  }
+
+  /// Reports the compactions of one GC pass as one run.
+  void onPassEnded() {
+    if (livePercent == 0) {
+      monitor.recordEnd(PeriodicJob.defer("compactPercent is 0").cause());
+    } else if (monitor.isRunning()) {
+      monitor.recordEnd(PeriodicJob.outcome(passError).cause());
+    }
+    passError = null;
   }
 
   void onPassStarted(boolean manual, boolean pressure) {
@@ -67,10 +93,14 @@ final class CompactionScheduler {
     if (livePercent == 0) {
       return Future.succeededFuture();
     }
+    if (!monitor.isRunning()) {
+      monitor.recordStart();
+    }
     int threshold = underPressure ? Math.max(livePercent, PRESSURE_LIVE_PERCENT) : livePercent;
     return compactor(originId)
         .run(context, threshold, examineAll)
         .recover(cause -> {
+          passError = originId + ": " + KintsugiException.from(cause).text();
           LOG.info(
               "Pack compaction failed origin={} error={}",
               originId,

@@ -1,5 +1,6 @@
 package io.kintsugi.gc;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.GcReport;
@@ -12,11 +13,11 @@ import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,6 +53,9 @@ final class GarbageCollector {
   /// Coalesces a burst of damage reports into one safe-mode check.
   private static final Duration SAFE_MODE_CHECK_DELAY = Duration.ofSeconds(1);
 
+  /// How long a pass may go without sending a request. Each one times out well before.
+  static final Duration STALL_LIMIT = Duration.ofMinutes(30);
+
   private static final Duration PRESSURE_DURATION = Duration.ofMinutes(5);
   private static final Duration PRESSURE_PERIOD = Duration.ofSeconds(5);
 
@@ -62,7 +66,7 @@ final class GarbageCollector {
   private final GcThrottle throttle;
   private final Duration period;
   private final SafeModeCoordinator safeMode;
-
+  private final PeriodicJob job;
   private final CompactionScheduler compaction;
   private final Map<String, String> states = new TreeMap<>();
   private final Set<String> overOrphanLimit = new HashSet<>();
@@ -70,15 +74,12 @@ final class GarbageCollector {
   /// Consecutive failed passes, by origin id.
   private final Map<String, FailureStreak> failures = new TreeMap<>();
 
-  private RuntimeEnvironment.@Nullable Timer nextPassTimer;
   private @Nullable Instant lastPass;
   private @Nullable String lastError;
   private long pressureEndNanos;
   private long nextInventoryNanos;
   private boolean inventoryDue;
-  private boolean running;
   private boolean safeModeCheckScheduled;
-  private boolean stopped;
 
   private record FailureStreak(int count, String reason) {}
 
@@ -89,7 +90,7 @@ final class GarbageCollector {
     this.period = period;
     this.compaction = compaction;
     safeMode = new SafeModeCoordinator(env);
-
+    job = new PeriodicJob(env, TaskKind.GC, () -> runPass(null, false));
     pressureEndNanos = env.nanos();
     nextInventoryNanos = env.nanos();
   }
@@ -98,7 +99,8 @@ final class GarbageCollector {
   Future<Void> start(Duration initialDelay) {
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> scheduleSafeModeCheck());
     env.bus().subscribe(OriginContract.SPACE_EXHAUSTED, _ -> onSpaceExhausted());
-    nextPassTimer = env.after(initialDelay, () -> runPass(null, false));
+    job.firstAfter(initialDelay).pausing(this::nextPassDelay).stalledAfter(STALL_LIMIT).start();
+    compaction.start();
     return safeMode
         .syncOrigins()
         .recover(cause -> {
@@ -109,7 +111,7 @@ final class GarbageCollector {
   }
 
   Future<?> stop() {
-    stopped = true;
+    job.stop();
     return compaction.close();
   }
 
@@ -118,7 +120,7 @@ final class GarbageCollector {
     pressureEndNanos = env.nanos() + PRESSURE_DURATION.toNanos();
     if (!wasUnderPressure) {
       LOG.info("Pool is short of space, collecting garbage early");
-      startPass(null, false);
+      job.runNow();
     }
   }
 
@@ -149,36 +151,33 @@ final class GarbageCollector {
 
   /// @param confirmedOriginId the origin whose orphans an operator has confirmed, or null
   void startManualPass(@Nullable String confirmedOriginId) {
-    startPass(confirmedOriginId, true);
+    job.runNow(() -> runPass(confirmedOriginId, true));
   }
 
-  private void startPass(@Nullable String confirmedOriginId, boolean manual) {
-    if (!running && !stopped) {
-      var timer = nextPassTimer;
-      if (timer != null) {
-        timer.cancel();
-      }
-      runPass(confirmedOriginId, manual);
-    }
-  }
-
+  /// Fails if the pass has failed as a whole or on any origin.
+  ///
   /// @param manual whether an operator started the pass, which then examines all packs
-  private void runPass(@Nullable String confirmedOriginId, boolean manual) {
-    running = true;
-    safeMode
+  private Future<Void> runPass(@Nullable String confirmedOriginId, boolean manual) {
+    return safeMode
         .checkAll()
         .compose(_ -> collect(env.epoch(), confirmedOriginId, manual))
-        .onComplete(result -> {
-          running = false;
+        .andThen(result -> {
+          compaction.onPassEnded();
           lastPass = env.clock().instant();
           lastError = result.succeeded() ? null : KintsugiException.from(result.cause()).text();
           if (lastError != null) {
             LOG.warn("GC pass failed error={}", lastError);
           }
-          if (!stopped) {
-            nextPassTimer = env.after(nextPassDelay(), () -> runPass(null, false));
-          }
-        });
+        })
+        .compose(_ -> PeriodicJob.outcome(originFailure()));
+  }
+
+  private @Nullable String originFailure() {
+    return failures.entrySet().stream()
+        .filter(failure -> !overOrphanLimit.contains(failure.getKey()))
+        .map(failure -> failure.getKey() + ": " + failure.getValue().reason())
+        .findFirst()
+        .orElse(null);
   }
 
   private Future<Void> collect(long epoch, @Nullable String confirmedOriginId, boolean manual) {
@@ -192,8 +191,11 @@ final class GarbageCollector {
         .compose(snapshot -> collectOrigins(snapshot, epoch, confirmedOriginId));
   }
 
+  /// Called before each step of a pass, which shows that it is making progress.
   private boolean shouldContinue() {
-    return !stopped && env.isHeld();
+    job.monitor().recordProgress();
+    compaction.recordProgress();
+    return !job.isStopped() && env.isHeld();
   }
 
   private Future<Void> retireSegments(long epoch, int pagesLeft) {
@@ -299,7 +301,7 @@ final class GarbageCollector {
         .request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats())
         .map(stats ->
             new GcReport(
-                running,
+                isRunning(),
                 lastPass,
                 stats.graceMillis(),
                 stats.deadSegments(),
@@ -323,7 +325,7 @@ final class GarbageCollector {
   }
 
   boolean isRunning() {
-    return running;
+    return job.isRunning();
   }
 
   /// Returns the conditions that need an operator's attention.

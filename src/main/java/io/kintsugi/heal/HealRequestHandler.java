@@ -63,6 +63,7 @@ final class HealRequestHandler {
     bus.handle(
         OutageContract.GET_OUTAGES, _ -> Future.succeededFuture(scheduler.outages().report()));
     bus.handle(OutageContract.SET_LOST, scheduler.outages()::setLost);
+    scheduler.outages().serveSweepState(bus);
     return bus.registered();
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.GetVerdict;
 import io.kintsugi.contract.JournalContract.JournalSynced;
@@ -17,6 +18,7 @@ import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -64,6 +66,9 @@ final class JournalCoordinator {
   /// How long a rebuild request waits for the comparison that follows a rollback.
   private static final Duration RECHECK_WAIT = Duration.ofSeconds(3);
 
+  /// A run of maintenance may write and verify a snapshot of the whole catalog.
+  private static final Duration MAINTENANCE_STALL_LIMIT = Duration.ofHours(6);
+
   private final RuntimeEnvironment env;
   private final long epoch;
   private final KeyRing keys;
@@ -71,6 +76,7 @@ final class JournalCoordinator {
   private final JournalReplicator replicator;
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
+  private final PeriodicJob maintenanceJob;
   private CatalogConsistencyResult consistency =
       new CatalogConsistencyResult(
           FenceCode.UNEXAMINED, "the consistency check has not run yet", null);
@@ -83,8 +89,6 @@ final class JournalCoordinator {
   private Future<Void> rollbackRecheck = Future.succeededFuture();
 
   private boolean verdictReached;
-  private boolean rechecking;
-  private boolean maintaining;
   private boolean originsChanged;
 
   JournalCoordinator(RuntimeEnvironment env, long epoch, KeyRing keys, long snapshotBytes) {
@@ -95,6 +99,16 @@ final class JournalCoordinator {
     replicator = new JournalReplicator(env, keys.current());
     maintenance = new JournalMaintenance(env, keys, replicator, snapshotBytes);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
+    maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
+  }
+
+  void scheduleMaintenance(Duration interval) {
+    maintenanceJob.every(interval).stalledAfter(MAINTENANCE_STALL_LIMIT).start();
+    new PeriodicJob(env, TaskKind.JOURNAL_WRITER_CHECK, this::checkConcurrentWriters)
+        .every(interval)
+        .catchingUp()
+        .stalledAfter(MAINTENANCE_STALL_LIMIT)
+        .start();
   }
 
   /// Completes when the catalog is in service or has been fenced.
@@ -284,10 +298,9 @@ final class JournalCoordinator {
 
   /// An origin that was down at startup may reveal that the catalog is outdated.
   private Future<Void> recheckLateOrigins() {
-    if (uncheckedOrigins.isEmpty() || rechecking) {
+    if (uncheckedOrigins.isEmpty()) {
       return Future.<Void>succeededFuture();
     }
-    rechecking = true;
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list ->
@@ -295,12 +308,14 @@ final class JournalCoordinator {
                 ? new JournalInventoryLoader(env, keys, false)
                     .load()
                     .compose(this::recheckLateOrigins)
-                : Future.<Void>succeededFuture())
-        .onComplete(_ -> rechecking = false);
+                : Future.<Void>succeededFuture());
   }
 
   /// Another writer with the same history shares this database and is accepted.
   private Future<?> checkConcurrentWriters() {
+    if (!consistency.isConsistent()) {
+      return PeriodicJob.defer(fenceMessage());
+    }
     return writerDetector
         .check()
         .compose(origins ->
@@ -377,31 +392,18 @@ final class JournalCoordinator {
   void poll() {
     onChangesCommitted();
     if (originsChanged) {
-      startMaintenanceIfIdle();
+      maintenanceJob.runNow();
     }
   }
 
-  private void startMaintenanceIfIdle() {
-    if (maintaining || !consistency.isConsistent()) {
-      return;
+  private Future<Void> maintain() {
+    if (!consistency.isConsistent()) {
+      return PeriodicJob.defer(fenceMessage());
     }
-    maintaining = true;
     originsChanged = false;
-    recheckLateOrigins()
-        .compose(_ -> consistency.isConsistent() ? maintenance.run() : Future.succeededFuture())
-        .onFailure(cause ->
-            LOG.warn("Journal maintenance failed error={}", KintsugiException.from(cause).text()))
-        .onComplete(_ -> maintaining = false);
-  }
-
-  void runMaintenance() {
-    startMaintenanceIfIdle();
-    if (consistency.isConsistent()) {
-      checkConcurrentWriters()
-          .onFailure(cause ->
-              LOG.warn(
-                  "Concurrent writer check failed error={}", KintsugiException.from(cause).text()));
-    }
+    return recheckLateOrigins()
+        .compose(_ ->
+            consistency.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()));
   }
 
   Future<EmptyResponse> repair(RepairJournal request) {

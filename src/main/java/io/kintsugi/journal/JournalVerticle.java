@@ -93,7 +93,7 @@ public final class JournalVerticle extends VerticleBase {
     env.every(POLL_INTERVAL, coordinator::poll);
     var maintenanceInterval =
         Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
-    env.every(maintenanceInterval, coordinator::runMaintenance);
+    coordinator.scheduleMaintenance(maintenanceInterval);
     return bus.registered().compose(_ -> coordinator.start());
   }
 

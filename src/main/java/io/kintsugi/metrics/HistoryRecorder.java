@@ -10,8 +10,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Sends the node's metrics to analytics, where they outlast restarts. Nothing waits for it.
 ///
@@ -19,7 +17,6 @@ import org.slf4j.LoggerFactory;
 /// stored as its increase per interval, so that a sum is correct across restarts and nodes.
 final class HistoryRecorder {
   static final String INSTANCE_TAG = "instance";
-  private static final Logger LOG = LoggerFactory.getLogger(HistoryRecorder.class);
   private static final int MAX_UNSENT_BATCHES = 5;
 
   private record SeriesKey(String name, Map<String, String> labels) {}
@@ -87,7 +84,7 @@ final class HistoryRecorder {
         + MetricsHistory.delta(counterTotals.getOrDefault(key, currentValue), currentValue);
   }
 
-  /// Sends what was recorded, and again the latest batches that failed. Never fails.
+  /// Sends what was recorded, and again the latest batches that failed. Fails if any is not stored.
   Future<?> flush() {
     long now = env.clock().millis();
     var samples = new ArrayList<Sample>();
@@ -102,14 +99,13 @@ final class HistoryRecorder {
     }
     var batches = List.copyOf(unsent);
     unsent.clear();
-    return Future.join(batches.stream().map(this::send).toList()).otherwiseEmpty();
+    return Future.join(batches.stream().map(this::send).toList());
   }
 
   private Future<?> send(Ingest batch) {
     return env.bus()
         .request(AnalyticsContract.INGEST, batch)
-        .onFailure(cause -> {
-          LOG.debug("Metrics history not stored cause=\"{}\"", cause.getMessage());
+        .onFailure(_ -> {
           unsent.add(batch);
           if (unsent.size() > MAX_UNSENT_BATCHES) {
             unsent.removeFirst();

@@ -1,9 +1,11 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.ScrapeResult;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -58,7 +60,12 @@ public final class MetricsVerticle extends VerticleBase {
     historyRecorder = recorder;
     var stored = new StoredHistory(env, recorder, historyInterval);
     var userMetrics = new UserMetrics(env);
-    env.every(historyInterval, () -> recorder.flush().onComplete(_ -> userMetrics.refreshNames()));
+    new PeriodicJob(
+            env,
+            TaskKind.METRICS_HISTORY,
+            () -> recorder.flush().onComplete(_ -> userMetrics.refreshNames()))
+        .every(historyInterval)
+        .start();
     env.every(
         historyInterval.multipliedBy(5), new FillForecast(env, prometheus.registry())::refresh);
     var queries =

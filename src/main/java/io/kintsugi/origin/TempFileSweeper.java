@@ -1,6 +1,7 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.TempFileCleanup;
 import io.kintsugi.driver.TempFileCleanup.SweepResult;
@@ -12,6 +13,7 @@ import io.kintsugi.origin.runtime.FileOrigin;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.runtime.UserFilePaths;
 import io.kintsugi.origin.shard.ShardRemover;
+import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -79,17 +81,21 @@ public final class TempFileSweeper {
   }
 
   public void start() {
-    origin.env().after(INITIAL_DELAY, this::sweep);
-    origin.env().every(INTERVAL, this::sweep);
+    new PeriodicJob(origin.env(), TaskKind.TEMP_FILE_SWEEP, origin.id(), this::sweep)
+        .firstAfter(INITIAL_DELAY)
+        .every(INTERVAL)
+        .withBackoff()
+        .stalledAfter(TIMEOUT.multipliedBy(2))
+        .start();
   }
 
-  private void sweep() {
+  private Future<?> sweep() {
     if (!writable.getAsBoolean()) {
-      return;
+      return PeriodicJob.defer("the origin is not writable");
     }
     boolean knownWritten = written.getAsBoolean();
     var random = new SplittableRandom(origin.env().random().nextLong());
-    origin
+    return origin
         .ioExecutor()
         .run(TIMEOUT, () -> removeTempFiles(knownWritten, random), _ -> {})
         .onSuccess(result -> {
@@ -101,12 +107,7 @@ public final class TempFileSweeper {
                 result.unreadable(),
                 result.complete());
           }
-        })
-        .onFailure(cause ->
-            LOG.info(
-                "Failed to sweep temporary files origin={} error={}",
-                origin.id(),
-                KintsugiException.from(cause).text()));
+        });
   }
 
   /// @param knownWritten if false, sweeps only if a reserved directory shows earlier writes

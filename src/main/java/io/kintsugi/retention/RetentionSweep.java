@@ -1,6 +1,8 @@
 package io.kintsugi.retention;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
@@ -51,6 +53,7 @@ final class RetentionSweep {
   private final RuntimeEnvironment env;
   private final boolean dryRun;
   private final long epoch;
+  private final Runnable onProgress;
   private final Instant started;
   private final Map<ExpiryKind, ExpiryTotal> totals = new EnumMap<>(ExpiryKind.class);
   private final List<ExpiredItem> examples = new ArrayList<>();
@@ -61,26 +64,42 @@ final class RetentionSweep {
   private int bucketsTotal;
   private long examined;
 
-  private RetentionSweep(RuntimeEnvironment env, boolean dryRun, long epoch) {
+  /// Creates a sweep that applies the saved policies.
+  ///
+  /// @param onProgress called after every page
+  RetentionSweep(LeaseTerm term, Runnable onProgress) {
+    this(term, false, term.epoch(), onProgress);
+  }
+
+  private RetentionSweep(RuntimeEnvironment env, boolean dryRun, long epoch, Runnable onProgress) {
+    this.onProgress = onProgress;
     this.env = env;
     this.dryRun = dryRun;
     this.epoch = epoch;
     started = env.clock().instant();
   }
 
-  /// Starts a sweep that applies the saved policies.
-  static RetentionSweep start(LeaseTerm term) {
-    var sweep = new RetentionSweep(term, false, term.epoch());
-    sweep
-        .applySavedPolicies()
-        .onFailure(cause -> sweep.recordFailure("policy", cause))
-        .onComplete(_ -> sweep.finish());
-    return sweep;
+  /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
+  Future<Void> run() {
+    return applySavedPolicies()
+        .recover(cause -> recordFailure("policy", cause))
+        .compose(_ -> {
+          finish();
+          return state == SweepState.CANCELLED
+              ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "Sweep cancelled"))
+              : PeriodicJob.outcome(error);
+        });
+  }
+
+  TaskSummary.Progress progress() {
+    long elapsedSeconds = Duration.between(started, env.clock().instant()).toSeconds();
+    return TaskSummary.Progress.estimate(
+        bucketsDone, bucketsTotal - bucketsDone, "buckets", elapsedSeconds);
   }
 
   /// Evaluates a changed policy on the buckets that it would govern.
   static Future<SweepReport> dryRun(RuntimeEnvironment env, ChangeRetentionPolicy change) {
-    var sweep = new RetentionSweep(env, true, 0);
+    var sweep = new RetentionSweep(env, true, 0, () -> {});
     var bucket = change.bucket();
     return env.bus()
         .request(RetentionContract.PREVIEW_RETENTION_POLICY, change)
@@ -197,6 +216,7 @@ final class RetentionSweep {
   }
 
   private void addPage(ExpiredPage page) {
+    onProgress.run();
     examined += page.examined();
     for (var item : page.items()) {
       add(item.kind(), 1, item.sizeBytes());

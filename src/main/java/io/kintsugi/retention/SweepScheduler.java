@@ -1,6 +1,8 @@
 package io.kintsugi.retention;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.SweepReport;
 import io.kintsugi.contract.retention.RetentionContract.SweepState;
@@ -15,10 +17,12 @@ final class SweepScheduler {
       new SweepReport(SweepState.IDLE, null, null, 0, 0, 0, List.of(), List.of(), null);
 
   private final LeaseTerm term;
+  private final PeriodicJob job;
   private @Nullable RetentionSweep latest;
 
   SweepScheduler(LeaseTerm term) {
     this.term = term;
+    job = new PeriodicJob(term, TaskKind.RETENTION, this::sweep);
   }
 
   void start(Duration firstDelay, Duration period) {
@@ -27,8 +31,15 @@ final class SweepScheduler {
     bus.handle(
         RetentionContract.START_SWEEP,
         _ -> {
-          startSweep();
-          return report();
+          if (latest != null && latest.isRunning()) {
+            return report();
+          }
+          // A cancelled sweep may still be finishing its last page.
+          return job.awaitRun()
+              .compose(_ -> {
+                job.runNow();
+                return report();
+              });
         });
     bus.handle(
         RetentionContract.CANCEL_SWEEP,
@@ -37,14 +48,16 @@ final class SweepScheduler {
           return report();
         });
     term.onEnd(this::cancelSweep);
-    term.after(firstDelay, this::startSweep);
-    term.every(period, this::startSweep);
+    job.firstAfter(firstDelay)
+        .every(period)
+        .withBackoff()
+        .withProgress(() -> latest == null ? null : latest.progress())
+        .start();
   }
 
-  private void startSweep() {
-    if (latest == null || !latest.isRunning()) {
-      latest = RetentionSweep.start(term);
-    }
+  private Future<?> sweep() {
+    latest = new RetentionSweep(term, job.monitor()::recordProgress);
+    return latest.run();
   }
 
   private void cancelSweep() {

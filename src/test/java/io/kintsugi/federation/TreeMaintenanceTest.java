@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.JobContract;
+import io.kintsugi.contract.JobContract.GetJob;
+import io.kintsugi.contract.JobContract.JobReport;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
@@ -17,6 +20,8 @@ import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.TreeMaintenanceContract.VerifyTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.core.FailureCode;
@@ -232,6 +237,26 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     assertThat(maintenance.syncRequests).hasSize(7);
   }
 
+  private JobReport job(TaskKind kind) {
+    return request(JobContract.of(kind, null), new GetJob());
+  }
+
+  @Test
+  void healThatKeepsFailingFailsItsJob() {
+    addOrigin("a").put("k", "right");
+    addOrigin("b").put("k", "right");
+    createTree(HEAL, new Source("a", "", 10), new Source("b", "", 20));
+    verify();
+    maintenance.wrongContent = "worse";
+    files.origin("a").put("k", "wrong");
+    for (int attempt = 0; attempt < 2; attempt++) {
+      verify();
+      awaitCondition(() -> corruptionStates(status()).equals(List.of("a failed")));
+    }
+    awaitCondition(() -> job(TaskKind.TREE_HEAL).job().state() != TaskState.RUNNING);
+    assertThat(job(TaskKind.TREE_HEAL).job().reason()).startsWith("a:k: ");
+  }
+
   private List<String> backedUpPaths() {
     return maintenance.syncRequests.stream()
         .filter(request -> Objects.requireNonNull(request.expectedTarget()).quarantine())
@@ -251,6 +276,9 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
             && Objects.requireNonNull(status().mirroring()).reason() != null);
     assertThat(Objects.requireNonNull(status().mirroring()).reason()).contains("b: unplugged");
     assertThat(maintenance.syncRequests).isEmpty();
+    var mirror = job(TaskKind.TREE_MIRROR).parts().getFirst();
+    assertThat(mirror.id()).isEqualTo("tree-mirror/b-1");
+    assertThat(mirror.reason()).contains("b: unplugged");
     b.failure = null;
     request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     awaitCondition(() -> text("b", "k").equals("text"));

@@ -14,6 +14,8 @@ import io.kintsugi.contract.GcContract.RunGc;
 import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
+import io.kintsugi.contract.JobContract;
+import io.kintsugi.contract.JobContract.GetJob;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
 import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
@@ -23,6 +25,9 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -86,6 +91,10 @@ class GcVerticleTest {
 
   private GcReport report() {
     return bus.request(GcContract.GET_GC_REPORT, new GetGcReport()).await();
+  }
+
+  private TaskSummary job(TaskKind kind) {
+    return bus.request(JobContract.of(kind, null), new GetJob()).await().job();
   }
 
   private SubsystemStatus status() {
@@ -195,8 +204,11 @@ class GcVerticleTest {
     run();
     run();
     assertThat(status().errorMessage()).startsWith("GC keeps failing on a: ");
+    assertThat(job(TaskKind.GC).state()).isEqualTo(TaskState.FAILING);
+    assertThat(job(TaskKind.GC).reason()).startsWith("a: ");
     store.down.clear();
     run();
+    assertThat(job(TaskKind.GC).state()).isEqualTo(TaskState.IDLE);
     assertThat(status().errorMessage()).isNull();
   }
 
@@ -403,6 +415,8 @@ class GcVerticleTest {
     assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(store.packs.liveRecords.get(OLD_PACK)).hasSize(150);
     assertThat(store.log).containsOnlyOnce("a copies 64");
+    assertThat(job(TaskKind.GC).reason()).isNull();
+    assertThat(job(TaskKind.COMPACTION).reason()).startsWith("a: ");
   }
 
   @Test

@@ -3,6 +3,11 @@ package io.kintsugi.retention;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.JobContract;
+import io.kintsugi.contract.JobContract.GetJob;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
@@ -79,6 +84,10 @@ class RetentionVerticleTest {
     return bus.request(method, new SweepRequest()).await();
   }
 
+  private TaskSummary job() {
+    return bus.request(JobContract.of(TaskKind.RETENTION, null), new GetJob()).await().job();
+  }
+
   @Test
   void failureInOneBucketIsReportedAndDoesNotStopOthers() {
     deploy();
@@ -88,6 +97,7 @@ class RetentionVerticleTest {
 
     assertThat(report.state()).isEqualTo(SweepState.FAILED);
     assertThat(report.error()).isEqualTo("bucket broken: database is down");
+    assertThat(job().reason()).isEqualTo(report.error());
     assertThat(pages)
         .extracting(ExpirePage::bucket)
         .containsExactly("broken", "good", "good", "good");
@@ -104,6 +114,17 @@ class RetentionVerticleTest {
 
     int limit = pages.size() + 1;
     await().during(Duration.ofMillis(300)).until(() -> pages.size() <= limit);
+    await().until(() -> job().state() == TaskState.IDLE);
+    assertThat(job().reason()).isNull();
+  }
+
+  @Test
+  void sweepCanStartRightAfterACancellation() {
+    buckets = List.of("endless");
+    deploy();
+    await().until(() -> pages.size() > 1);
+    call(RetentionContract.CANCEL_SWEEP);
+    assertThat(call(RetentionContract.START_SWEEP).state()).isEqualTo(SweepState.RUNNING);
   }
 
   @Test

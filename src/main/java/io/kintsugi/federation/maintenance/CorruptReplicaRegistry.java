@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptionFound;
@@ -10,7 +11,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListCorruptFiles;
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
@@ -42,31 +43,19 @@ public final class CorruptReplicaRegistry {
 
   private Consumer<CorruptReplica> listener = _ -> {};
   private boolean loaded;
-  private boolean syncing;
 
   public CorruptReplicaRegistry(RuntimeEnvironment env) {
     this.env = env;
   }
 
   public void start(long tickMillis) {
-    env.every(Duration.ofMillis(tickMillis), this::syncWithCatalog);
+    new PeriodicJob(env, TaskKind.TREE_CORRUPTION_SYNC, () -> loaded ? saveUnsaved() : load())
+        .every(Duration.ofMillis(tickMillis))
+        .start();
   }
 
   void onCorruptionFound(Consumer<CorruptReplica> handler) {
     listener = handler;
-  }
-
-  private void syncWithCatalog() {
-    if (syncing || (loaded && unsaved.isEmpty())) {
-      return;
-    }
-    syncing = true;
-    (loaded ? saveUnsaved() : load())
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to synchronize corrupt replicas with the catalog: error={}",
-                KintsugiException.from(cause).text()))
-        .onComplete(_ -> syncing = false);
   }
 
   private Future<Void> saveUnsaved() {

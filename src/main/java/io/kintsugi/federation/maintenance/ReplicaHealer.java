@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
@@ -7,6 +8,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.ReplicaHealState;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -56,8 +58,8 @@ public final class ReplicaHealer {
   private final Map<String, Queue<CorruptReplica>> queues = new HashMap<>();
   private final Set<String> queued = new HashSet<>();
   private final Set<String> busyOrigins = new HashSet<>();
-
   private final PerKeyBackoff backoff;
+  private final PeriodicJob job;
 
   public ReplicaHealer(
       RuntimeEnvironment env,
@@ -75,30 +77,36 @@ public final class ReplicaHealer {
     this.syncClient = syncClient;
     this.corruptReplicas = corruptReplicas;
     backoff = new PerKeyBackoff(env::nanos, MAX_BACKOFF);
+    job = new PeriodicJob(env, TaskKind.TREE_HEAL, this::poll);
   }
 
   public void start() {
     corruptReplicas.onCorruptionFound(this::enqueue);
-    poll();
-    env.every(POLL_INTERVAL, this::poll);
+    job.every(POLL_INTERVAL).start().runNow();
   }
 
-  private void poll() {
-    corruptReplicas
+  /// Queues the replicas that are due. Fails while the latest attempt to heal any has failed.
+  private Future<Void> poll() {
+    return corruptReplicas
         .load()
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to load corrupt replicas: error={}", KintsugiException.from(cause).text()))
-        .onComplete(_ -> {
+        .transform(loaded -> {
           var known = corruptReplicas.listIncludingGone();
+          var error =
+              known.stream()
+                  .filter(corrupt -> corrupt.state() == ReplicaHealState.FAILED)
+                  .map(failed -> failed.originId() + ":" + failed.path() + ": " + failed.reason())
+                  .findFirst();
           backoff.retain(known.stream().map(ReplicaHealer::id).collect(Collectors.toSet()));
           known.stream().filter(corrupt -> backoff.isExpired(id(corrupt))).forEach(this::enqueue);
+          return loaded.failed()
+              ? Future.failedFuture(loaded.cause())
+              : PeriodicJob.outcome(error.orElse(null));
         });
   }
 
   public void retryNow() {
     backoff.clear();
-    poll();
+    job.runAgain();
   }
 
   private static String id(CorruptReplica corrupt) {

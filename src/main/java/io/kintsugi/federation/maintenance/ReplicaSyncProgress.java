@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class ReplicaSyncProgress {
   final Tree tree;
   final Instant started;
+  final Runnable onProgress;
   @Nullable Instant ended;
   long keys;
   long synced;
@@ -21,12 +22,11 @@ final class ReplicaSyncProgress {
 
   boolean aborted;
 
-  boolean rerunRequested;
-
   /// The shortest backoff among the failed keys, or null if none failed.
   private @Nullable Duration retryDelay;
 
-  ReplicaSyncProgress(Tree tree, Instant started) {
+  ReplicaSyncProgress(Tree tree, Instant started, Runnable onProgress) {
+    this.onProgress = onProgress;
     this.tree = tree;
     this.started = started;
   }
@@ -45,11 +45,8 @@ final class ReplicaSyncProgress {
     retryDelay = retryDelay == null || delay.compareTo(retryDelay) < 0 ? delay : retryDelay;
   }
 
-  boolean isDue(Tree currentTree, Instant now) {
-    var end = ended;
-    return end != null
-        && (rerunRequested
-            || !currentTree.equals(tree)
-            || !VerificationSchedule.nextMirrorPass(end, aborted, retryDelay).isAfter(now));
+  /// Returns the time from the end of this pass to the next.
+  Duration pause() {
+    return VerificationSchedule.mirrorPause(aborted, retryDelay);
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.ListEntries;
@@ -12,6 +13,8 @@ import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -23,6 +26,7 @@ import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.maintenance.ReplicaHealPlan.SyncAction;
+import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
 import io.kintsugi.federation.write.WriteIntentClient;
@@ -33,6 +37,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,20 +51,24 @@ public final class ReplicaSynchronizer {
   private static final Duration MAX_BACKOFF = Duration.ofDays(1);
   private static final int PAGE_SIZE = 200;
 
+  /// One key may be a very large file, which is hashed and then copied at a limited rate.
+  private static final Duration STALL_LIMIT = Duration.ofDays(1);
+
   private final RuntimeEnvironment env;
   private final TreeRegistry registry;
+  private final FileOriginStateCache origins;
   private final FileLocator locator;
   private final ReplicaVerifier replicaVerifier;
   private final FileSyncClient syncClient;
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
-  private final Map<String, ReplicaSyncProgress> passes = new HashMap<>();
-
+  private final Map<String, TreeMirror> mirrors = new HashMap<>();
   private final PerKeyBackoff backoff;
 
   public ReplicaSynchronizer(
       RuntimeEnvironment env,
       TreeRegistry registry,
+      FileOriginStateCache origins,
       FileLocator locator,
       ReplicaVerifier replicaVerifier,
       FileSyncClient syncClient,
@@ -69,6 +78,7 @@ public final class ReplicaSynchronizer {
     this.keyQueue = keyQueue;
     this.env = env;
     this.registry = registry;
+    this.origins = origins;
     this.locator = locator;
     this.replicaVerifier = replicaVerifier;
     this.syncClient = syncClient;
@@ -76,78 +86,103 @@ public final class ReplicaSynchronizer {
   }
 
   public void start(long tickMillis) {
-    env.every(Duration.ofMillis(tickMillis), this::startDuePasses);
+    new PeriodicJob(env, TaskKind.TREE_MIRROR, this::followTrees)
+        .every(Duration.ofMillis(tickMillis))
+        .withParts(() -> mirrors.values().stream().map(mirror -> mirror.job.summary()).toList())
+        .start();
   }
 
   private static boolean isMirrored(Tree tree) {
     return tree.effectiveMaintenance().mirror() == MirrorMode.EQUAL;
   }
 
-  private void startDuePasses() {
-    var now = env.clock().instant();
-    for (var tree : registry.cachedTrees()) {
-      var pass = passes.get(tree.name());
-      if (isMirrored(tree) && (pass == null || pass.isDue(tree, now))) {
-        startPass(tree);
+  /// Keeps one job for each mirrored tree, and starts a pass when a definition has changed.
+  private Future<Void> followTrees() {
+    var trees = registry.cachedTrees().stream().filter(ReplicaSynchronizer::isMirrored).toList();
+    for (var name : List.copyOf(mirrors.keySet())) {
+      if (trees.stream().noneMatch(tree -> tree.name().equals(name))) {
+        Objects.requireNonNull(mirrors.remove(name)).job.stop();
       }
     }
-    passes
-        .keySet()
-        .removeIf(
-            name -> registry.cachedTrees().stream().noneMatch(tree -> tree.name().equals(name)));
+    for (var tree : trees) {
+      var mirror = mirrors.get(tree.name());
+      if (mirror == null || !mirror.tree.equals(tree)) {
+        syncNow(tree);
+      }
+    }
+    return Future.succeededFuture();
   }
 
   /// Clears the backoff and starts a pass, or schedules one to follow the running pass.
   public void syncNow(Tree tree) {
-    if (!isMirrored(tree)) {
-      return;
-    }
-    backoff.clear();
-    var pass = passes.get(tree.name());
-    if (pass != null && pass.ended == null) {
-      pass.rerunRequested = true;
-    } else {
-      startPass(tree);
+    if (isMirrored(tree)) {
+      backoff.clear();
+      var mirror = mirrors.computeIfAbsent(tree.name(), _ -> new TreeMirror(tree));
+      mirror.tree = tree;
+      mirror.job.runAgain();
     }
   }
 
   public @Nullable MirrorProgress progress(Tree tree) {
-    var pass = passes.get(tree.name());
-    return pass == null || !isMirrored(tree) ? null : pass.snapshot();
+    var mirror = mirrors.get(tree.name());
+    return mirror == null || !isMirrored(tree) ? null : mirror.pass.snapshot();
   }
 
   public boolean isBusy() {
-    return passes.values().stream().anyMatch(pass -> pass.ended == null);
+    return mirrors.values().stream().anyMatch(mirror -> mirror.job.isRunning());
   }
 
-  private void startPass(Tree tree) {
-    var pass = new ReplicaSyncProgress(tree, env.clock().instant());
-    var previous = passes.put(tree.name(), pass);
-    if (previous == null || !previous.tree.equals(tree)) {
-      backoff.clear();
+  /// The passes over one tree.
+  private final class TreeMirror {
+    final PeriodicJob job;
+    Tree tree;
+    ReplicaSyncProgress pass;
+
+    TreeMirror(Tree initial) {
+      tree = initial;
+      pass = new ReplicaSyncProgress(initial, env.clock().instant(), () -> {});
+      job =
+          new PeriodicJob(env, TaskKind.TREE_MIRROR, initial.name(), this::runPass)
+              .pausing(() -> pass.pause())
+              .stalledAfter(STALL_LIMIT)
+              .withProgress(() -> new TaskSummary.Progress(pass.keys, null, "files", null));
     }
-    Promise<Void> done = Promise.promise();
-    syncPages(pass, null, done);
-    done.future()
-        .onFailure(cause -> {
-          pass.aborted = true;
-          pass.reason = KintsugiException.from(cause).text();
-        })
-        .onComplete(_ -> {
-          pass.ended = env.clock().instant();
-          if (pass.synced > 0 || pass.failed > 0 || pass.reason != null) {
-            LOG.info(
-                "Mirror pass finished: tree={} keys={} synced={} sizeBytes={} sentBytes={}"
-                    + " failed={} error={}",
-                tree.name(),
-                pass.keys,
-                pass.synced,
-                pass.sizeBytes,
-                pass.sentBytes,
-                pass.failed,
-                pass.reason);
-          }
-        });
+
+    private Future<Void> runPass() {
+      pass = new ReplicaSyncProgress(tree, env.clock().instant(), job.monitor()::recordProgress);
+      Promise<Void> done = Promise.promise();
+      syncPages(pass, null, done);
+      return done.future().transform(result -> finish(pass, result.cause()));
+    }
+  }
+
+  private Future<Void> finish(ReplicaSyncProgress pass, @Nullable Throwable abortCause) {
+    pass.ended = env.clock().instant();
+    if (abortCause != null) {
+      pass.aborted = true;
+      pass.reason = KintsugiException.from(abortCause).text();
+    }
+    if (pass.synced > 0 || pass.reason != null) {
+      LOG.info(
+          "Mirror pass finished: tree={} keys={} synced={} sizeBytes={} sentBytes={}"
+              + " failed={} error={}",
+          pass.tree.name(),
+          pass.keys,
+          pass.synced,
+          pass.sizeBytes,
+          pass.sentBytes,
+          pass.failed,
+          pass.reason);
+    }
+    if (!pass.aborted && pass.failed == 0) {
+      return Future.succeededFuture();
+    }
+    for (var source : pass.tree.sources()) {
+      if (origins.unreachableReason(source.originId()) != null) {
+        return PeriodicJob.defer("origin " + source.originId() + " is unreachable");
+      }
+    }
+    return abortCause == null ? PeriodicJob.outcome(pass.reason) : Future.failedFuture(abortCause);
   }
 
   private void syncPages(ReplicaSyncProgress pass, @Nullable String after, Promise<Void> done) {
@@ -200,6 +235,7 @@ public final class ReplicaSynchronizer {
       }
       var id = pass.tree.name() + "/" + entry.key();
       pass.keys++;
+      pass.onProgress.run();
       if (isInSync(pass.tree, entry)) {
         backoff.reset(id);
         continue;

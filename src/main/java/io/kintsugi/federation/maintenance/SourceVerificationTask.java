@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class SourceVerificationTask {
   private static final int PAGE_SIZE = 200;
   private static final int MAX_UNREADABLE_SAMPLES = 10;
+  private static final Duration STALL_LIMIT = Duration.ofDays(1);
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
@@ -48,6 +49,11 @@ final class SourceVerificationTask {
   private long corrupt;
   private final Map<String, UnreadablePath> unreadableSamples = new LinkedHashMap<>();
   private @Nullable String error;
+
+  /// Like `error`, but kept during the next attempt until that has verified a file.
+  private @Nullable String unresolvedError;
+
+  private long lastProgressNanos;
   private boolean running;
   private boolean stopped;
   private long retryAtNanos;
@@ -106,6 +112,20 @@ final class SourceVerificationTask {
     return ended;
   }
 
+  boolean isWaitingForOrigin() {
+    return !ended && origins.unreachableReason(source.originId()) != null;
+  }
+
+  /// Returns why the task makes no progress although its origin is reachable, or null.
+  @Nullable String problem() {
+    if (ended || isWaitingForOrigin()) {
+      return null;
+    }
+    boolean stalled = running && env.nanos() - lastProgressNanos > STALL_LIMIT.toNanos();
+    var problem = stalled ? "no file was verified for a day" : unresolvedError;
+    return problem == null ? null : tree.name() + " on " + source.originId() + ": " + problem;
+  }
+
   boolean isReadyToRun() {
     return !running && !ended && env.nanos() - retryAtNanos >= 0;
   }
@@ -122,6 +142,7 @@ final class SourceVerificationTask {
   /// `retryDelay`; the future still succeeds.
   Future<Void> run(Duration retryDelay) {
     running = true;
+    lastProgressNanos = env.nanos();
     error = null;
     Promise<Void> done = Promise.promise();
     var request = new ListEntries(tree.name(), "", null, after.isEmpty() ? null : after, PAGE_SIZE);
@@ -129,6 +150,7 @@ final class SourceVerificationTask {
     return done.future()
         .recover(cause -> {
           error = KintsugiException.from(cause).text();
+          unresolvedError = error;
           retryAtNanos = env.nanos() + retryDelay.toNanos();
           return Future.succeededFuture();
         })
@@ -194,6 +216,8 @@ final class SourceVerificationTask {
   }
 
   private void advancePast(FileReplica replica) {
+    unresolvedError = null;
+    lastProgressNanos = env.nanos();
     files++;
     bytes += replica.fingerprint().sizeBytes();
     after = relativePath(replica);

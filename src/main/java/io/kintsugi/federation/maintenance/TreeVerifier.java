@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
@@ -9,6 +10,9 @@ import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -22,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,6 +56,18 @@ public final class TreeVerifier {
       return tasks.stream().allMatch(SourceVerificationTask::isEnded);
     }
 
+    TaskSummary summary() {
+      boolean waiting =
+          tasks.stream().allMatch(task -> task.isEnded() || task.isWaitingForOrigin());
+      long files = tasks.stream().mapToLong(task -> task.progress().files()).sum();
+      return TaskSummary.of(
+              TaskKind.TREE_VERIFICATION,
+              tree.name(),
+              waiting ? TaskState.WAITING : TaskState.RUNNING,
+              waiting ? "an origin is unreachable" : null)
+          .withProgress(new TaskSummary.Progress(files, null, "files", null));
+    }
+
     void stop() {
       tasks.forEach(SourceVerificationTask::stop);
     }
@@ -63,6 +80,7 @@ public final class TreeVerifier {
   private final FileMetadataLoader metadataLoader;
   private final Map<String, Run> runs = new HashMap<>();
   private Map<String, Verification> latestByTree = new HashMap<>();
+  private @Nullable String checkpointError;
   private boolean loaded;
 
   public TreeVerifier(
@@ -81,7 +99,10 @@ public final class TreeVerifier {
   public void start(long tickMillis) {
     load();
     env.every(RELOAD_INTERVAL, this::load);
-    env.every(Duration.ofMillis(tickMillis), this::tick);
+    new PeriodicJob(env, TaskKind.TREE_VERIFICATION, this::tick)
+        .every(Duration.ofMillis(tickMillis))
+        .withParts(() -> runs.values().stream().map(Run::summary).toList())
+        .start();
     env.every(CHECKPOINT_INTERVAL, () -> runs.values().forEach(this::checkpoint));
   }
 
@@ -108,7 +129,8 @@ public final class TreeVerifier {
     return last != null && VerificationSchedule.belongsTo(tree, last) ? last : null;
   }
 
-  private void tick() {
+  /// Starts and resumes runs. Fails while one of them is failing.
+  private Future<Void> tick() {
     var currentTrees = new HashMap<String, Tree>();
     registry.cachedTrees().forEach(tree -> currentTrees.put(tree.name(), tree));
     for (var run : List.copyOf(runs.values())) {
@@ -122,27 +144,30 @@ public final class TreeVerifier {
         resume(run);
       }
     }
-    if (loaded) {
-      currentTrees.values().stream()
-          .filter(tree -> !runs.containsKey(tree.name()))
-          .forEach(this::startIfDue);
-    }
+    return (loaded ? Future.<Void>succeededFuture() : load())
+        .compose(_ -> Future.join(currentTrees.values().stream().map(this::startIfDue).toList()))
+        .compose(_ -> PeriodicJob.outcome(problem()));
   }
 
-  private void startIfDue(Tree tree) {
-    if (isDue(tree)) {
-      // Reload first, because another node may have finished the run.
-      load()
-          .compose(_ ->
-              isDue(tree) && !runs.containsKey(tree.name())
-                  ? startRun(tree, findUnfinished(tree))
-                  : Future.<Void>succeededFuture())
-          .onFailure(cause ->
-              LOG.debug(
-                  "Failed to start verification: tree={} error={}",
-                  tree.name(),
-                  KintsugiException.from(cause).text()));
+  private @Nullable String problem() {
+    return runs.values().stream()
+        .flatMap(run -> run.tasks().stream())
+        .map(SourceVerificationTask::problem)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElse(runs.isEmpty() ? null : checkpointError);
+  }
+
+  private Future<Void> startIfDue(Tree tree) {
+    if (runs.containsKey(tree.name()) || !isDue(tree)) {
+      return Future.succeededFuture();
     }
+    // Reload first, because another node may have finished the run.
+    return load()
+        .compose(_ ->
+            isDue(tree) && !runs.containsKey(tree.name())
+                ? startRun(tree, findUnfinished(tree))
+                : Future.succeededFuture());
   }
 
   private boolean isDue(Tree tree) {
@@ -254,7 +279,9 @@ public final class TreeVerifier {
     return env.bus()
         .request(
             CatalogTreeVerificationContract.SAVE_VERIFICATION,
-            new SaveVerification(env.node(), leaseMillis, verification));
+            new SaveVerification(env.node(), leaseMillis, verification))
+        .andThen(saved ->
+            checkpointError = saved.failed() ? KintsugiException.from(saved.cause()).text() : null);
   }
 
   public boolean isBusy() {

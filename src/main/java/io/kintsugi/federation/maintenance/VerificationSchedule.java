@@ -39,9 +39,9 @@ final class VerificationSchedule {
   }
 
   /// @param retryDelay the shortest backoff among the keys that failed, or null if none did
-  static Instant nextMirrorPass(Instant ended, boolean aborted, @Nullable Duration retryDelay) {
+  static Duration mirrorPause(boolean aborted, @Nullable Duration retryDelay) {
     var pause =
         aborted ? PerKeyBackoff.INITIAL_DELAY : retryDelay == null ? MIRROR_INTERVAL : retryDelay;
-    return ended.plus(pause.compareTo(MIRROR_INTERVAL) > 0 ? MIRROR_INTERVAL : pause);
+    return pause.compareTo(MIRROR_INTERVAL) > 0 ? MIRROR_INTERVAL : pause;
   }
 }

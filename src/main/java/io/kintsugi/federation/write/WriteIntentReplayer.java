@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
@@ -28,8 +30,10 @@ import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,7 +47,12 @@ public final class WriteIntentReplayer {
 
   private static final Duration RETRY_DELAY = Duration.ofMinutes(5);
 
+  /// One intent may copy a very large file.
+  private static final Duration STALL_LIMIT = Duration.ofHours(6);
+
   private static final int BATCH_SIZE = 50;
+
+  private record FailedReplay(String error, long atNanos) {}
 
   private final LeaseTerm env;
   private final TreeRegistry registry;
@@ -53,8 +62,11 @@ public final class WriteIntentReplayer {
   private final KeyedSerialExecutor keyQueue;
   private final TreeDirectoryWriter directories;
   private final TreeWriteMetrics metrics;
-  private boolean busy;
-  private boolean rerunRequested;
+  private final PeriodicJob job;
+
+  /// The intents whose latest attempt failed, by id. Most runs fall between two attempts.
+  private final Map<String, FailedReplay> failures = new HashMap<>();
+
   private boolean released;
 
   public WriteIntentReplayer(
@@ -74,32 +86,31 @@ public final class WriteIntentReplayer {
     this.intents = intents;
     this.keyQueue = keyQueue;
     this.metrics = metrics;
+    job = new PeriodicJob(env, TaskKind.TREE_WRITE_REPLAY, this::replayPending);
   }
 
   public void start() {
-    env.every(PERIOD, this::replayPending);
+    job.every(PERIOD).catchingUp().stalledAfter(STALL_LIMIT).start();
     origins.onOriginRecovered(() -> {
       released = false;
-      replayPending();
+      job.runAgain();
     });
   }
 
-  private void replayPending() {
-    if (busy) {
-      rerunRequested = true;
-      return;
-    }
-    busy = true;
-    rerunRequested = false;
-    replayBatches()
-        .onFailure(cause ->
-            LOG.debug("Write intent replay failed: error={}", KintsugiException.from(cause).text()))
-        .onComplete(_ -> {
-          busy = false;
-          if (rerunRequested) {
-            replayPending();
-          }
+  private Future<Void> replayPending() {
+    return replayBatches()
+        .compose(_ -> {
+          // An intent that was not tried again in time has been superseded or must wait.
+          long limitNanos = RETRY_DELAY.plus(PERIOD.multipliedBy(2)).toNanos();
+          failures.values().removeIf(failure -> env.nanos() - failure.atNanos() > limitNanos);
+          return PeriodicJob.outcome(
+              failures.values().stream().map(FailedReplay::error).findFirst().orElse(null));
         });
+  }
+
+  private void recordFailure(WriteIntent intent, Throwable cause) {
+    var error = intent.tree() + "/" + intent.key() + ": " + KintsugiException.from(cause).text();
+    failures.put(intent.id(), new FailedReplay(error, env.nanos()));
   }
 
   private Future<Void> replayBatches() {
@@ -140,6 +151,8 @@ public final class WriteIntentReplayer {
       return Future.succeededFuture();
     }
     var intent = claimed.next();
+    failures.remove(intent.id());
+    job.monitor().recordProgress();
     return registry
         .find(intent.tree())
         .compose(tree ->
@@ -150,6 +163,7 @@ public final class WriteIntentReplayer {
                         .findReplicas(tree, intent.key())
                         .compose(replicaSet -> replay(tree, replicaSet, intent))))
         .recover(cause -> {
+          recordFailure(intent, cause);
           LOG.warn(
               "Failed to replay write intent: tree={} key={} error={}",
               intent.tree(),
@@ -267,6 +281,7 @@ public final class WriteIntentReplayer {
           .onSuccess(_ -> metrics.recordReplay())
           .recover(cause -> {
             remaining.add(location);
+            recordFailure(intent, cause);
             LOG.warn(
                 "Failed to update stale replica, it stays hidden: tree={} key={} origin={}"
                     + " error={}",

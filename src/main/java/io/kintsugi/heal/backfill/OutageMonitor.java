@@ -1,6 +1,7 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.OutageContract.OriginOutage;
 import io.kintsugi.contract.OutageContract.OutageReport;
@@ -17,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.OutageState;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -25,6 +27,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.heal.backfill.OutagePolicy.Decision;
 import io.vertx.core.Future;
@@ -69,10 +72,18 @@ public final class OutageMonitor {
   /// A repeated restripe sweep first pauses for this multiple of the previous one's duration.
   private static final int SWEEP_PAUSE_FACTOR = 10;
 
+  /// Exceeds the timeout of the slowest query.
+  private static final Duration STALL_LIMIT = Duration.ofHours(1);
+
   private final RuntimeEnvironment env;
   private final Runnable onTasksQueued;
   private final Predicate<String> removed;
   private final BooleanSupplier planning;
+  private final PeriodicJob checks;
+
+  /// Started by the checks, which continue meanwhile.
+  private final PeriodicJob sweeps;
+
   private final BackfillScheduler backfillScheduler;
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
@@ -95,9 +106,6 @@ public final class OutageMonitor {
 
   private boolean loaded;
   private boolean following;
-  private boolean checking;
-  private boolean sweeping;
-  private boolean closed;
 
   /// The state a sweep depends on. A change triggers another sweep.
   private record SweepInputs(Set<String> outOrigins, Set<String> usable, long rebuildAfterMillis) {}
@@ -113,14 +121,30 @@ public final class OutageMonitor {
     this.env = env;
     this.onTasksQueued = onTasksQueued;
     this.removed = removed;
-    backfillScheduler = new BackfillScheduler(env, () -> closed);
+    checks = new PeriodicJob(env, TaskKind.OUTAGE_CHECK, this::check).stalledAfter(STALL_LIMIT);
+    sweeps =
+        new PeriodicJob(
+                env, TaskKind.BACKFILL, () -> queueRestripes().onSuccess(_ -> onTasksQueued.run()))
+            .stalledAfter(STALL_LIMIT);
+    backfillScheduler =
+        new BackfillScheduler(
+            env,
+            () -> {
+              sweeps.monitor().recordProgress();
+              return sweeps.isStopped();
+            });
+  }
+
+  /// Reports the sweeps for as long as this node plans.
+  public void serveSweepState(MessageBus plannerBus) {
+    sweeps.monitor().serve(plannerBus);
   }
 
   public void start() {
     nextTrimAt = env.clock().instant().plus(INITIAL_TRIM_DELAY);
     env.bus()
         .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
-    env.every(CHECK_INTERVAL, this::checkOrigins);
+    checks.every(CHECK_INTERVAL).start();
     env.bus()
         .subscribe(
             OutageContract.OUTAGES_CHANGED,
@@ -133,7 +157,8 @@ public final class OutageMonitor {
   }
 
   public void close() {
-    closed = true;
+    checks.stop();
+    sweeps.stop();
   }
 
   public void applyPolicy(HealPolicy changed) {
@@ -219,17 +244,14 @@ public final class OutageMonitor {
 
   /// Checks all origins. Never fails; the next check retries.
   Future<Void> checkOrigins() {
-    if (closed || checking || policy == null) {
-      return Future.succeededFuture();
+    return checks.runNow();
+  }
+
+  private Future<Void> check() {
+    if (policy == null) {
+      return PeriodicJob.defer("the heal policy has not been loaded");
     }
-    checking = true;
-    return (planning.getAsBoolean() ? plan() : followPlanner())
-        .onComplete(_ -> checking = false)
-        .recover(cause -> {
-          LOG.debug(
-              "Failed to check origins for outages error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture();
-        });
+    return planning.getAsBoolean() ? plan() : followPlanner();
   }
 
   private Future<Void> plan() {
@@ -378,7 +400,7 @@ public final class OutageMonitor {
   }
 
   private void sweepIfDue(HealPolicy currentPolicy) {
-    if (sweeping) {
+    if (sweeps.isRunning()) {
       return;
     }
     var outOrigins = outOrigins();
@@ -393,23 +415,15 @@ public final class OutageMonitor {
     boolean changed =
         !inputs.equals(last) && (urgent || !now.isBefore(lastSweepAt.plus(MIN_SWEEP_INTERVAL)));
     if (changed || periodicDue || isTrimDue(now, outOrigins)) {
-      sweeping = true;
-      sweep(inputs)
-          .onSuccess(_ -> {
-            lastSweepInputs = inputs;
-            lastSweepAt = env.clock().instant();
-            onTasksQueued.run();
-          })
-          .onFailure(cause ->
-              LOG.info("Backfill sweep failed error={}", KintsugiException.from(cause).text()))
-          .onComplete(_ -> sweeping = false);
+      sweeps.runNow(() ->
+          sweep(inputs)
+              .onSuccess(_ -> {
+                lastSweepInputs = inputs;
+                lastSweepAt = env.clock().instant();
+                onTasksQueued.run();
+              }));
     } else if (!now.isBefore(nextRestripeAt)) {
-      sweeping = true;
-      queueRestripes()
-          .onSuccess(_ -> onTasksQueued.run())
-          .onFailure(cause ->
-              LOG.info("Restripe sweep failed error={}", KintsugiException.from(cause).text()))
-          .onComplete(_ -> sweeping = false);
+      sweeps.runNow();
     }
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.PoolTopology;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
@@ -13,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -22,7 +24,6 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.contract.origin.PlacementStrategy;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.repair.ShardObservation;
 import io.vertx.core.Future;
@@ -55,6 +56,9 @@ public final class RebalanceCoordinator {
   /// The usage query is slow on large pools, so it is followed by a pause this many times as long.
   private static final int USAGE_QUERY_PAUSE_FACTOR = 10;
 
+  /// Exceeds the timeouts of the slow queries of one check.
+  private static final Duration STALL_LIMIT = Duration.ofHours(1);
+
   private static final int MAX_QUEUED_MOVES = 500;
 
   /// A rebalance completes after this many consecutive rounds without a move.
@@ -64,6 +68,7 @@ public final class RebalanceCoordinator {
   private final Runnable onTasksQueued;
   private final BooleanSupplier idle;
   private final BooleanSupplier planning;
+  private final PeriodicJob job;
   private Set<String> removed = Set.of();
   private Set<String> draining = Set.of();
 
@@ -80,9 +85,6 @@ public final class RebalanceCoordinator {
 
   private long lastMovedSegments = -1;
 
-  private boolean checking;
-  private boolean closed;
-
   /// @param idle whether no heal is running
   /// @param planning whether this node queues tasks. Otherwise it only tracks the origins' states
   public RebalanceCoordinator(
@@ -94,15 +96,15 @@ public final class RebalanceCoordinator {
     this.env = env;
     this.onTasksQueued = onTasksQueued;
     this.idle = idle;
+    job = new PeriodicJob(env, TaskKind.MOVE_PLANNING, this::checkForWork);
   }
 
   public void start() {
-    env.every(CHECK_INTERVAL, this::checkForWork);
-    checkForWork();
+    job.every(CHECK_INTERVAL).stalledAfter(STALL_LIMIT).start().runNow();
   }
 
   public void close() {
-    closed = true;
+    job.stop();
   }
 
   /// Returns whether the origin was permanently removed, which makes its shards missing.
@@ -140,12 +142,8 @@ public final class RebalanceCoordinator {
     return move;
   }
 
-  private void checkForWork() {
-    if (closed || checking) {
-      return;
-    }
-    checking = true;
-    env.bus()
+  private Future<?> checkForWork() {
+    return env.bus()
         .request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
         .compose(rows -> {
           var removedIds = new HashSet<String>();
@@ -160,12 +158,7 @@ public final class RebalanceCoordinator {
           return sweepRemovedOrigins();
         })
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
-        .compose(drains -> advanceDrains(drains.drains()))
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to check drains and rebalancing error={}",
-                KintsugiException.from(cause).text()))
-        .onComplete(_ -> checking = false);
+        .compose(drains -> advanceDrains(drains.drains()));
   }
 
   /// Processes one page per check, which is still faster than the queued segments can be rebuilt.

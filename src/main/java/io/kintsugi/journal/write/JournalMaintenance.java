@@ -1,5 +1,6 @@
 package io.kintsugi.journal.write;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
@@ -43,6 +44,7 @@ public final class JournalMaintenance {
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
   private final long snapshotBytes;
   private long lastSnapshotBytes;
+  private @Nullable String pruneError;
 
   private Set<OriginIncarnation> replicaOrigins = Set.of();
 
@@ -74,10 +76,15 @@ public final class JournalMaintenance {
             .collect(Collectors.toSet());
   }
 
-  /// Does whatever maintenance is due.
+  /// Does whatever maintenance is due. Fails at the end if superseded files could not be removed.
   public Future<Void> run() {
-    return tasks.submit(
-        () -> updateMembership().compose(_ -> listOrigins()).compose(this::runIfNeeded));
+    return tasks.submit(() -> {
+      pruneError = null;
+      return updateMembership()
+          .compose(_ -> listOrigins())
+          .compose(this::runIfNeeded)
+          .compose(_ -> PeriodicJob.outcome(pruneError));
+    });
   }
 
   /// Completes when the usable origins hold the whole journal: with the target number of copies, or
@@ -270,11 +277,11 @@ public final class JournalMaintenance {
         .request(
             OriginJournalContract.REMOVE_JOURNAL.at(id),
             new RemoveJournal(incarnation, names, reason))
-        .onFailure(cause ->
-            LOG.warn(
-                "Failed to prune journal files origin={} error={}",
-                id,
-                KintsugiException.from(cause).text()))
+        .onFailure(cause -> {
+          var error = KintsugiException.from(cause).text();
+          pruneError = "Cannot prune the journal on " + id + ": " + error;
+          LOG.warn("Failed to prune journal files origin={} error={}", id, error);
+        })
         .otherwiseEmpty();
   }
 }

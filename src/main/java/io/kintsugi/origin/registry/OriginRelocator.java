@@ -1,11 +1,13 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
@@ -14,7 +16,6 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.config.OriginDefinitionMerger;
@@ -38,7 +39,6 @@ public final class OriginRelocator {
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
-  private Future<Void> latestCheck = Future.succeededFuture();
 
   public OriginRelocator(RuntimeEnvironment env, OriginRegistry registry) {
     this.env = env;
@@ -47,29 +47,27 @@ public final class OriginRelocator {
 
   /// Paths can be stored only once the catalog is no longer fenced.
   public void start() {
-    env.every(CHECK_INTERVAL, this::check);
-    env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> check());
-    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> check());
+    var job =
+        new PeriodicJob(env, TaskKind.ORIGIN_RELOCATION, this::check).every(CHECK_INTERVAL).start();
+    env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> job.runNow());
+    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> job.runNow());
   }
 
-  private void check() {
+  private Future<Void> check() {
     var hosts =
         registry.shardStates().stream()
             .filter(origin -> origin.marker() == MarkerState.FOREIGN && isMovable(origin.id()))
             .map(OriginState::id)
             .toList();
-    if (!hosts.isEmpty() && latestCheck.isComplete()) {
-      latestCheck =
-          findDisks(hosts)
-              .map(OriginRelocationPlan::decide)
-              .compose(moves ->
-                  moves.isEmpty()
-                      ? Future.<Void>succeededFuture()
-                      : registry.runExclusive(moves.keySet(), () -> relocate(moves)))
-              .onFailure(cause ->
-                  LOG.debug(
-                      "Failed to relocate origins error={}", KintsugiException.from(cause).text()));
+    if (hosts.isEmpty()) {
+      return Future.succeededFuture();
     }
+    return findDisks(hosts)
+        .map(OriginRelocationPlan::decide)
+        .compose(moves ->
+            moves.isEmpty()
+                ? Future.succeededFuture()
+                : registry.runExclusive(moves.keySet(), () -> relocate(moves)));
   }
 
   private boolean isMovable(String id) {

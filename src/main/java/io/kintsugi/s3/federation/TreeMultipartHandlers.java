@@ -1,5 +1,7 @@
 package io.kintsugi.s3.federation;
 
+import static io.kintsugi.contract.TreeWriteContract.STAGING_BUCKET;
+
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -7,7 +9,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
@@ -30,7 +31,6 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3NameValidator;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
-import java.time.Duration;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,11 +40,6 @@ import org.slf4j.LoggerFactory;
 /// deleted.
 public final class TreeMultipartHandlers {
   private static final Logger LOG = LoggerFactory.getLogger(TreeMultipartHandlers.class);
-  private static final String STAGING_BUCKET = ".trees";
-  private static final Duration CLEANUP_INTERVAL = Duration.ofHours(1);
-
-  /// How long a client can retry a failed completion.
-  private static final Duration STAGING_RETENTION = Duration.ofDays(2);
 
   private final RuntimeEnvironment env;
   private final TreeWriteHandlers writeHandlers;
@@ -66,7 +61,6 @@ public final class TreeMultipartHandlers {
     this.putHandlers = putHandlers;
     this.multipartHandlers = multipartHandlers;
     this.keepAlive = keepAlive;
-    env.every(CLEANUP_INTERVAL, this::deleteExpiredStaged);
   }
 
   private static String stagingKey(String bucket, String key) {
@@ -235,20 +229,5 @@ public final class TreeMultipartHandlers {
                 "Failed to delete staged upload key={} error={}",
                 stagingKey,
                 KintsugiException.from(cause).text()));
-  }
-
-  /// Deletes staged objects that were assembled but never written to their tree.
-  private void deleteExpiredStaged() {
-    var cutoff = env.clock().instant().minus(STAGING_RETENTION);
-    env.bus()
-        .request(
-            CatalogContract.LIST_OBJECTS, new ListObjects(STAGING_BUCKET, "", null, null, 1000))
-        .onSuccess(page ->
-            page.objects().stream()
-                .filter(object -> object.created().isBefore(cutoff))
-                .forEach(object -> deleteStaged(object.key(), object.etag())))
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to list staged uploads error={}", KintsugiException.from(cause).text()));
   }
 }

@@ -370,13 +370,9 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
 
   @Test
   void nextMirrorPassFollowsBackoff() {
-    var end = FakeFileOrigins.AT;
-    assertThat(VerificationSchedule.nextMirrorPass(end, false, null))
-        .isEqualTo(end.plusSeconds(600));
-    assertThat(VerificationSchedule.nextMirrorPass(end, true, null)).isEqualTo(end.plusSeconds(60));
-    assertThat(VerificationSchedule.nextMirrorPass(end, false, Duration.ofMinutes(2)))
-        .isEqualTo(end.plusSeconds(120));
-    assertThat(VerificationSchedule.nextMirrorPass(end, false, Duration.ofHours(20)))
-        .isEqualTo(end.plusSeconds(600));
+    assertThat(VerificationSchedule.mirrorPause(false, null)).hasMinutes(10);
+    assertThat(VerificationSchedule.mirrorPause(true, null)).hasMinutes(1);
+    assertThat(VerificationSchedule.mirrorPause(false, Duration.ofMinutes(2))).hasMinutes(2);
+    assertThat(VerificationSchedule.mirrorPause(false, Duration.ofHours(20))).hasMinutes(10);
   }
 }
