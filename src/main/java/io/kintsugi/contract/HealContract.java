@@ -33,10 +33,6 @@ public final class HealContract {
   public static final Topic<EmergencyTimedOut> EMERGENCY_TIMED_OUT =
       new Topic<>("heal.event.emergency-timed-out.v1", EmergencyTimedOut.class);
 
-  /// Published every second by a node whose heals are throttled, so that nodes share each rate.
-  public static final Topic<ThrottledOrigins> ORIGINS_THROTTLED =
-      new Topic<>("heal.event.origins-throttled.v1", ThrottledOrigins.class);
-
   /// Queues an object for verification and repair. Fails with INVALID_REQUEST for a bad retry
   /// count, NOT_FOUND for an unknown object, and UNAVAILABLE until the heal policy has been loaded.
   public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
@@ -123,15 +119,6 @@ public final class HealContract {
       long failed,
       long shardsRepaired,
       long bytesRepaired) {}
-
-  /// The origins on which a node has throttled transfers.
-  ///
-  /// @param sentNanos distinguishes the events of one node
-  public record ThrottledOrigins(String node, List<String> originIds, long sentNanos) {
-    public ThrottledOrigins {
-      originIds = List.copyOf(originIds);
-    }
-  }
 
   private HealContract() {}
 }

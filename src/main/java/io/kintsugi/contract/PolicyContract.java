@@ -61,8 +61,8 @@ public final class PolicyContract {
   /// @param version starts at 1 and increases with every change
   /// @param defaultScanIntervalMillis time between scheduled scans
   /// @param deepScanProbability probability (0 to 1) that a scheduled scan is a deep scan
-  /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second for all scanners of a node; 0
-  ///   means unlimited
+  /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second that all scans together read from
+  ///   the origins; 0 means unlimited
   /// @param priorityBuckets buckets that are scanned first
   /// @param scanWindows when scans below High priority may run; see `ScanWindows`
   /// @param maxVerificationAgeMillis by bucket, how long its data may go without being read in full

@@ -2,6 +2,7 @@ package io.kintsugi.contract;
 
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanSelection;
@@ -58,6 +59,18 @@ public final class ScanContract {
                   SubsystemStatus.GetStatus.class,
                   VerificationStatus.class)
               .singleton();
+
+  /// Sent by an origin before it reads for a scan task. Responds when the bandwidth limit allows
+  /// the read, and fails with CANCELLED if the task is no longer running.
+  public static final RpcMethod<AcquireScanBandwidth, EmptyResponse> ACQUIRE_SCAN_BANDWIDTH =
+      new RpcMethod<>(
+              "scan.call.acquire-scan-bandwidth.v1",
+              AcquireScanBandwidth.class,
+              EmptyResponse.class,
+              600_000)
+          .singleton();
+
+  public record AcquireScanBandwidth(long scanTaskId, long bytes) {}
 
   /// How well the maximum verification ages are met. A ratio above 1 means that they are not.
   ///

@@ -3,51 +3,97 @@ package io.kintsugi.core;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/// Limits transfers to a byte rate. Confined to one event loop.
+/// Limits transfers to a byte rate with a token bucket. Confined to one event loop.
 ///
-/// A large request is granted in slices, so that it takes turns with other callers and follows
-/// changes of the rate.
+/// Callers wait in one queue, so the rate goes to whoever is ready to use it. A large request is
+/// granted in slices and takes turns with the others. Nothing is reserved ahead, so all waiting
+/// requests follow a change of the rate.
 public final class ByteRateLimiter {
   private static final double NANOS_PER_SECOND = 1e9;
   private static final long SLICE_BYTES = 1 << 20;
 
-  /// Unused time that is credited to later requests. It makes up for late timers and for the
-  /// duration of the transfers themselves.
+  /// Idle time that is credited to later requests. It makes up for the duration of the transfers
+  /// themselves.
   private static final Duration MAX_CREDIT = Duration.ofMillis(50);
+
+  /// The rate is read at least this often while requests wait.
+  private static final long MAX_WAIT_MILLIS = 100;
+
+  private record Waiter(long bytes, BooleanSupplier cancelled, Promise<Void> granted) {}
 
   private final RuntimeEnvironment env;
   private final LongSupplier bytesPerSecond;
-  private long nextFreeNanos;
+  private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
+  private double creditBytes;
+  private long refilledNanos;
 
   /// @param bytesPerSecond supplies the current limit, or 0 for none
   public ByteRateLimiter(RuntimeEnvironment env, LongSupplier bytesPerSecond) {
     this.env = env;
     this.bytesPerSecond = bytesPerSecond;
-    nextFreeNanos = env.nanos();
+    refilledNanos = env.nanos();
   }
 
   /// Completes when the rate allows for this many more bytes. Never fails.
   public Future<Void> acquire(long bytes) {
+    return acquire(bytes, () -> false);
+  }
+
+  /// Like [#acquire(long)], but completes without using the rate if the request has been cancelled
+  /// when its turn comes.
+  public Future<Void> acquire(long bytes, BooleanSupplier cancelled) {
     Promise<Void> granted = Promise.promise();
-    acquireSlices(bytes, granted);
+    waiters.add(new Waiter(bytes, cancelled, granted));
+    // With other waiters, a timer is already running.
+    if (waiters.size() == 1) {
+      long rate = refill();
+      creditBytes = Math.min(creditBytes, bytesIn(MAX_CREDIT.toNanos(), rate));
+      grant(rate);
+    }
     return granted.future();
   }
 
-  private void acquireSlices(long bytes, Promise<Void> granted) {
+  /// Credits the time since the last call and returns the current rate.
+  private long refill() {
     long rate = bytesPerSecond.getAsLong();
-    for (long remaining = bytes; remaining > 0 && rate > 0; remaining -= SLICE_BYTES) {
-      long nowNanos = env.nanos();
-      long costNanos = (long) (Math.min(remaining, SLICE_BYTES) * NANOS_PER_SECOND / rate);
-      nextFreeNanos = Math.max(nextFreeNanos, nowNanos - MAX_CREDIT.toNanos()) + costNanos;
-      var delay = Duration.ofNanos(nextFreeNanos - nowNanos);
-      if (delay.toMillis() > 0) {
-        long rest = remaining - SLICE_BYTES;
-        env.after(delay, () -> acquireSlices(rest, granted));
-        return;
+    long nowNanos = env.nanos();
+    creditBytes += bytesIn(nowNanos - refilledNanos, rate);
+    refilledNanos = nowNanos;
+    return rate;
+  }
+
+  private static double bytesIn(long nanos, long rate) {
+    return (double) nanos * rate / NANOS_PER_SECOND;
+  }
+
+  private void grant(long rate) {
+    var granted = new ArrayList<Promise<Void>>();
+    while (!waiters.isEmpty()) {
+      var next = waiters.element();
+      if (rate == 0 || next.cancelled().getAsBoolean()) {
+        granted.add(waiters.remove().granted());
+        continue;
+      }
+      long sliceBytes = Math.min(next.bytes(), SLICE_BYTES);
+      if (creditBytes < sliceBytes) {
+        long waitMillis = (long) Math.ceil((sliceBytes - creditBytes) * 1000 / rate);
+        env.after(Duration.ofMillis(Math.min(waitMillis, MAX_WAIT_MILLIS)), () -> grant(refill()));
+        break;
+      }
+      creditBytes -= sliceBytes;
+      waiters.remove();
+      if (sliceBytes == next.bytes()) {
+        granted.add(next.granted());
+      } else {
+        waiters.add(new Waiter(next.bytes() - sliceBytes, next.cancelled(), next.granted()));
       }
     }
-    granted.complete();
+    // Last, because a caller may acquire again at once.
+    granted.forEach(Promise::complete);
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.heal;
 
-import io.kintsugi.common.BackgroundThrottle;
+import io.kintsugi.common.ClientLoadMonitor;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.HealContract;
@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
@@ -45,10 +46,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -85,7 +88,7 @@ final class HealScheduler {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final WriteSessionManager sessions;
-  private final BackgroundThrottle throttle;
+  private final ClientLoadMonitor clientLoad;
   private final HealMemoryBudget memoryBudget;
   private final HealCommitBatcher commitBatcher;
   private final HealRetryTrigger retryTrigger;
@@ -121,7 +124,7 @@ final class HealScheduler {
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
     retryTrigger = new HealRetryTrigger(env, this::wake);
-    throttle = new BackgroundThrottle(env);
+    clientLoad = new ClientLoadMonitor(env);
     rebalancer =
         new RebalanceCoordinator(
             env, this::wake, () -> running.isEmpty() && !isStopped(), planning);
@@ -142,10 +145,7 @@ final class HealScheduler {
     retryTrigger.start();
     outages.start();
     rebalancer.start();
-    throttle.start();
-    if (env.bus().isClustered()) {
-      throttle.shareWithOtherNodes();
-    }
+    clientLoad.start();
   }
 
   Future<Void> stop() {
@@ -255,8 +255,35 @@ final class HealScheduler {
     if (isStopped()) {
       abortAll(HealOutcome.INTERRUPTED, "healing was stopped");
     }
+    running.values().forEach(repair -> repair.applyPolicy(changed.heal()));
+    if (before != null && before.heal().autoHealEnabled() && !changed.heal().autoHealEnabled()) {
+      List.copyOf(running.values()).forEach(HealScheduler::abortIfAutomatic);
+    }
+    if (before != null && changed.healWorkerLimit() < before.healWorkerLimit()) {
+      abortExcessRepairs(changed.healWorkerLimit());
+    }
     outages.applyPolicy(changed.heal());
     wake();
+  }
+
+  /// A claim does not tell whether a heal in another mode was requested. If so, it is claimed
+  /// again.
+  private static void abortIfAutomatic(SegmentRepair repair) {
+    if (repair.claim().task().mode() != HealMode.ON_DEMAND) {
+      repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "automatic healing was turned off"));
+    }
+  }
+
+  /// Keeps the urgent and the oldest repairs. Batches are short and may finish.
+  private void abortExcessRepairs(int workerLimit) {
+    var outcome = RepairOutcome.of(HealOutcome.INTERRUPTED, "the limit on heals was lowered");
+    running.values().stream()
+        .filter(repair ->
+            !repair.isAborted() && !batchedRepairs.contains(repair) && !backlog.contains(repair))
+        .sorted(Comparator.comparing(SegmentRepair::isUrgent).reversed())
+        .skip(workerLimit)
+        .toList()
+        .forEach(repair -> repair.abort(outcome));
   }
 
   private void remapPriorities(HealPolicy policy) {
@@ -332,7 +359,9 @@ final class HealScheduler {
           lastCheck = env.clock().instant();
           if (response.succeeded()) {
             lastError = null;
-            onTasksClaimed(response.result(), owner, currentPolicies.heal());
+            // The policies may have changed while the request was in flight.
+            var latest = Objects.requireNonNull(policies).heal();
+            onTasksClaimed(response.result(), owner, latest, request.onDemandOnly());
           } else {
             onClaimFailed(KintsugiException.from(response.cause()), owner);
           }
@@ -350,7 +379,8 @@ final class HealScheduler {
     }
   }
 
-  private void onTasksClaimed(ClaimedHeals claimed, WriteSession owner, HealPolicy policy) {
+  private void onTasksClaimed(
+      ClaimedHeals claimed, WriteSession owner, HealPolicy policy, boolean onDemandOnly) {
     var batchable = new ArrayList<SegmentRepair>();
     var singleRepairs = new ArrayList<SegmentRepair>();
     for (var task : claimed.tasks()) {
@@ -363,11 +393,13 @@ final class HealScheduler {
       }
       if (isStopped() || closed) {
         repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "healing was stopped"));
+      } else if (!policy.autoHealEnabled() && !onDemandOnly) {
+        abortIfAutomatic(repair);
       }
     }
     if (batchable.size() >= MIN_BATCH_SIZE) {
       singleRepairs.removeAll(Set.copyOf(batchable));
-      startBatch(batchable, policy);
+      startBatch(batchable);
     }
     backlog.addAll(singleRepairs);
     startBacklog();
@@ -376,7 +408,7 @@ final class HealScheduler {
   private SegmentRepair newRepair(HealPolicy policy, HealClaim claim) {
     var committer = new ShardLocationCommitter(env, sessions, commitBatcher, claim);
     return new SegmentRepair(
-        env, throttle, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
+        env, clientLoad, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
   }
 
   /// A batch occupies one worker slot.
@@ -386,7 +418,7 @@ final class HealScheduler {
 
   private int workerLimit(Policies currentPolicies) {
     int limit = currentPolicies.healWorkerLimit();
-    return throttle.isActive() && running.values().stream().noneMatch(SegmentRepair::isUrgent)
+    return clientLoad.isBusy() && running.values().stream().noneMatch(SegmentRepair::isUrgent)
         ? Math.min(limit, MAX_THROTTLED_WORKERS)
         : limit;
   }
@@ -403,15 +435,16 @@ final class HealScheduler {
     }
   }
 
-  private void startBatch(List<SegmentRepair> batchable, HealPolicy policy) {
+  private void startBatch(List<SegmentRepair> batchable) {
     activeBatches++;
     batchedRepairs.addAll(batchable);
     new PackRepairBatch(
             env,
-            new HealThrottle(throttle, () -> batchable.stream().anyMatch(SegmentRepair::isUrgent)),
+            new HealThrottle(
+                env.bus(), clientLoad, () -> batchable.stream().anyMatch(SegmentRepair::isUrgent)),
             keys,
             sessions,
-            policy.healVerificationRequired(),
+            () -> policies == null || policies.heal().healVerificationRequired(),
             batchable)
         .run()
         .onSuccess(outcomes -> {

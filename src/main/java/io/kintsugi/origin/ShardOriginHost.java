@@ -12,6 +12,7 @@ import static io.kintsugi.contract.origin.OriginContract.WRITE_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_SHARD;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Partitions;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -167,6 +168,9 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
           return origin.withCircuitBreaker(
               IoOperationType.READ, () -> PackBatchReader.readAll(origin, request));
         });
+    bus.handle(
+        OriginContract.ACQUIRE_BANDWIDTH.at(id),
+        request -> origin.throttle().acquire(request.bytes()).map(new EmptyResponse()));
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
     bus.handle(LIST_PARTITIONS.at(id), request -> listPartitions(origin, request.incarnation()));
@@ -212,18 +216,14 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         ShardVerifier.parseName(request.name()),
         packLocation,
         request.depth(),
-        origin.readPermits(request.bytesPerSecond(), request.throttled()));
+        origin.throttle().readPermits(request.scanTaskId(), request.throttled()));
   }
 
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {
     origin.requireOwned(request.incarnation());
-    if (!StoragePaths.isPartition(request.partition()) || request.bytesPerSecond() < 0) {
+    if (!StoragePaths.isPartition(request.partition())) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Invalid partition "
-              + request.partition()
-              + " or rate limit "
-              + request.bytesPerSecond());
+          FailureCode.INVALID_REQUEST, "Invalid partition " + request.partition());
     }
     new PartitionVerifier(origin, request, origin.env().streams().connect(request.ticket()))
         .start();

@@ -254,7 +254,7 @@ final class PolicyManager {
   private Future<Policies> reloadAfterFailure(KintsugiException failure) {
     return switch (failure.code()) {
       case INVALID_REQUEST, VALIDATION_ERROR, PRECONDITION_FAILED -> Future.failedFuture(failure);
-      default -> load().transform(_ -> Future.failedFuture(failure));
+      default -> load().onSuccess(_ -> publish()).transform(_ -> Future.failedFuture(failure));
     };
   }
 

@@ -4,21 +4,24 @@ import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.ScanContract;
+import io.kintsugi.contract.ScanContract.AcquireScanBandwidth;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.VerificationStatus;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.ScanWindows;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -26,7 +29,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.scan.plan.SegmentRangePlanner;
 import io.kintsugi.scan.plan.SmartScanPlanner;
 import io.kintsugi.scan.plan.VerificationAgePlanner;
-import io.kintsugi.scan.task.ScanBandwidthAllocator;
 import io.kintsugi.scan.task.ScanCheckpoint;
 import io.kintsugi.scan.task.ScanSpec;
 import io.kintsugi.scan.task.ScanStateMachine;
@@ -39,6 +41,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,6 +71,10 @@ final class ScanCoordinator {
   private final VerificationAgeMonitor ageMonitor;
   private final DiscoveryEventBuffer discoveries;
   private final Map<String, ScanRun> runs = new LinkedHashMap<>();
+
+  /// Shared by all scans and origins, so that bandwidth that one cannot use goes to the others.
+  private final ByteRateLimiter bandwidth;
+
   private @Nullable Policies policies;
   private @Nullable String lastError;
   private boolean closed;
@@ -81,12 +88,14 @@ final class ScanCoordinator {
     autoScheduler = new AutoScanScheduler(env, this);
     ageMonitor = new VerificationAgeMonitor(env, autoScheduler::onVerificationDue);
     discoveries = new DiscoveryEventBuffer(env);
+    bandwidth = new ByteRateLimiter(env, this::limitBytesPerSecond);
     lastCheck = env.clock().instant();
   }
 
   void start() {
     env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::applyPolicies);
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
+    env.bus().handle(ScanContract.ACQUIRE_SCAN_BANDWIDTH, this::acquireBandwidth);
     env.every(TICK, this::tick);
     load();
   }
@@ -228,12 +237,20 @@ final class ScanCoordinator {
         });
   }
 
+  /// Aborts the running tasks that the changed policies no longer allow, least urgent first.
   private void applyPolicies(Policies changed) {
+    boolean windowsChanged =
+        policies != null && !policies.scan().scanWindows().equals(changed.scan().scanWindows());
     policies = changed;
-    if (isStopped()) {
-      for (var run : runs.values()) {
+    for (var run : runs.values()) {
+      if (isStopped() || (windowsChanged && waitsForWindow(run, changed))) {
         run.abortTasks();
         run.setActive(false);
+      }
+    }
+    for (var run : runs.values().stream().sorted(MOST_URGENT_FIRST.reversed()).toList()) {
+      while (runningTasks() > changed.scanTaskLimit() && !run.tasks().isEmpty()) {
+        run.abortNewestTask();
       }
     }
     schedule();
@@ -317,7 +334,10 @@ final class ScanCoordinator {
         }
         yield false;
       }
-      case ScanStateMachine.Scanning scanning -> tryStartTask(run, scanning, currentPolicies);
+      case ScanStateMachine.Scanning scanning -> {
+        reorderIfOutdated(run, scanning, currentPolicies.scan().priorityBuckets());
+        yield tryStartTask(run, scanning, currentPolicies);
+      }
       case ScanStateMachine.Paused _, ScanStateMachine.Ended _ -> false;
     };
   }
@@ -344,6 +364,9 @@ final class ScanCoordinator {
           if (run.state() instanceof ScanStateMachine.Waiting) {
             run.setFailures(0);
             run.setState(scanning);
+            // A resumed scan keeps its stored order, which may predate the policy.
+            run.setPriorityBuckets(
+                checkpoint.started() ? null : currentPolicies.scan().priorityBuckets());
             run.setActive(true);
             run.save().onFailure(cause -> abandon(run, cause));
             schedule();
@@ -374,6 +397,28 @@ final class ScanCoordinator {
     };
   }
 
+  /// Moves the remaining units of the priority buckets to the front. The scan continues in its old
+  /// order until they have been found.
+  private void reorderIfOutdated(
+      ScanRun run, ScanStateMachine.Scanning scanning, List<String> buckets) {
+    if (run.spec().strategy() != ScanStrategy.FULL || buckets.equals(run.priorityBuckets())) {
+      return;
+    }
+    run.setPriorityBuckets(buckets);
+    unitLister
+        .findPriorityUnits(run.spec(), scanning.unstartedUnits(), buckets)
+        .onComplete(found -> {
+          if (!buckets.equals(run.priorityBuckets())) {
+            return;
+          }
+          if (found.succeeded() && run.state() instanceof ScanStateMachine.Scanning current) {
+            run.setState(ScanStateMachine.prioritize(current, found.result()));
+          } else {
+            run.setPriorityBuckets(null);
+          }
+        });
+  }
+
   private boolean tryStartTask(
       ScanRun run, ScanStateMachine.Scanning scanning, Policies currentPolicies) {
     var step = ScanStateMachine.nextStep(scanning, run.spec().maxObjects());
@@ -387,46 +432,49 @@ final class ScanCoordinator {
         if (waitsForWindow(run, currentPolicies)) {
           yield false;
         }
-        long bytesPerSecond = allocateBandwidth(run, scanning, currentPolicies);
-        if (bytesPerSecond == ScanBandwidthAllocator.NONE) {
+        if (runningTasks() >= currentPolicies.scanTaskLimit()) {
           run.setWaitingReason(run.tasks().isEmpty() ? "Waiting for other scans" : null);
           yield false;
         }
         run.setState(step.nextState());
-        runTask(run, action, bytesPerSecond);
+        runTask(run, action);
         yield true;
       }
     };
   }
 
-  private long allocateBandwidth(
-      ScanRun run, ScanStateMachine.Scanning scanning, Policies currentPolicies) {
-    int running = runs.values().stream().mapToInt(other -> other.tasks().size()).sum();
-    int freeSlots = currentPolicies.scanTaskLimit() - running;
-    if (freeSlots <= 0) {
-      return ScanBandwidthAllocator.NONE;
-    }
-    if (run.spec().depth() == VerifyDepth.QUICK) {
-      return ScanBandwidthAllocator.UNLIMITED;
-    }
-    long allocated =
-        runs.values().stream()
-            .flatMap(other -> other.tasks().stream())
-            .mapToLong(ScanTask::shareBytesPerSecond)
-            .sum();
-    int waiting = run.spec().maxObjects() == null ? scanning.pendingUnits() : 1;
-    long limit = currentPolicies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
-    return ScanBandwidthAllocator.allocate(limit, allocated, freeSlots, waiting);
+  private int runningTasks() {
+    return runs.values().stream().mapToInt(run -> run.tasks().size()).sum();
   }
 
-  private void runTask(ScanRun run, ScanStateMachine.Action.RunUnit action, long bytesPerSecond) {
+  /// Completes when the bandwidth limit allows an origin to read for a task.
+  private Future<EmptyResponse> acquireBandwidth(AcquireScanBandwidth request) {
+    BooleanSupplier ended =
+        () ->
+            runs.values().stream().noneMatch(run -> run.tasks().containsKey(request.scanTaskId()));
+    return bandwidth
+        .acquire(request.bytes(), ended)
+        .compose(_ ->
+            ended.getAsBoolean()
+                ? Future.failedFuture(
+                    KintsugiException.of(FailureCode.CANCELLED, "The scan task has ended"))
+                : Future.succeededFuture(new EmptyResponse()));
+  }
+
+  private long limitBytesPerSecond() {
+    return policies == null ? 0 : policies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
+  }
+
+  private void runTask(ScanRun run, ScanStateMachine.Action.RunUnit action) {
     run.setActive(true);
-    var task = ScanTask.create(run.newTaskContext(bytesPerSecond, this::onObjectsChecked), action);
-    run.tasks().add(task);
+    // Origins may still be reading for the tasks of an earlier coordinator.
+    long taskId = env.random().nextLong();
+    var task = ScanTask.create(run.newTaskContext(taskId, this::onObjectsChecked), action);
+    run.tasks().put(taskId, new ScanRun.RunningTask(task, action.position()));
     task.run()
         .onComplete(outcome -> {
           // An aborted task has already been removed and its unit requeued.
-          if (!run.tasks().remove(task)
+          if (run.tasks().remove(taskId) == null
               || !(run.state() instanceof ScanStateMachine.Scanning scanning)) {
             return;
           }

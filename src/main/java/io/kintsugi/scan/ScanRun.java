@@ -24,9 +24,9 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.SequencedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,13 +37,16 @@ final class ScanRun {
   private static final Logger LOG = LoggerFactory.getLogger(ScanRun.class);
   private static final Duration SAVE_RETRY_DELAY = Duration.ofSeconds(1);
 
+  /// @param position the position of the task's unit in the scan
+  record RunningTask(ScanTask task, int position) {}
+
   private final RuntimeEnvironment env;
   private final String scanId;
   private final ScanSpec spec;
   private final Priority priority;
   private final Instant created;
   private final CommitWatermarkCache watermark;
-  private final Set<ScanTask> tasks = new LinkedHashSet<>();
+  private final SequencedMap<Long, RunningTask> tasks = new LinkedHashMap<>();
   private final List<Issue> unsavedIssues = new ArrayList<>();
   private ScanStateMachine state;
   private long version;
@@ -55,6 +58,7 @@ final class ScanRun {
   private int failures;
   private @Nullable String waitingReason;
   private @Nullable Future<Void> saving;
+  private @Nullable List<String> priorityBuckets;
 
   ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec spec, ScanStateMachine state) {
     this.env = env;
@@ -127,9 +131,8 @@ final class ScanRun {
         .log("{} error={}", event, failure.text());
   }
 
-  ScanTaskContext newTaskContext(long shareBytesPerSecond, Consumer<List<String>> objectSink) {
-    return new ScanTaskContext(
-        env, scanId, spec, shareBytesPerSecond, watermark, this::addIssues, objectSink);
+  ScanTaskContext newTaskContext(long taskId, Consumer<List<String>> objectSink) {
+    return new ScanTaskContext(env, scanId, spec, taskId, watermark, this::addIssues, objectSink);
   }
 
   ScanSpec spec() {
@@ -148,7 +151,8 @@ final class ScanRun {
     return state;
   }
 
-  Set<ScanTask> tasks() {
+  /// Returns the running tasks by id, oldest first.
+  SequencedMap<Long, RunningTask> tasks() {
     return tasks;
   }
 
@@ -162,6 +166,15 @@ final class ScanRun {
 
   void setWaitingReason(@Nullable String reason) {
     waitingReason = reason;
+  }
+
+  /// Returns the priority buckets by which the remaining units are ordered, or null if unknown.
+  @Nullable List<String> priorityBuckets() {
+    return priorityBuckets;
+  }
+
+  void setPriorityBuckets(@Nullable List<String> buckets) {
+    priorityBuckets = buckets;
   }
 
   void setFailures(int value) {
@@ -196,10 +209,19 @@ final class ScanRun {
 
   /// Cancels all running tasks and requeues their units.
   void abortTasks() {
-    var aborted = List.copyOf(tasks);
+    var aborted = List.copyOf(tasks.values());
     tasks.clear();
     state = ScanStateMachine.requeueRunning(state);
-    aborted.forEach(ScanTask::cancel);
+    aborted.forEach(running -> running.task().cancel());
+  }
+
+  /// Cancels the task that has the least work to lose and requeues its unit.
+  void abortNewestTask() {
+    var newest = tasks.pollLastEntry().getValue();
+    if (state instanceof ScanStateMachine.Scanning scanning) {
+      state = ScanStateMachine.requeue(scanning, newest.position());
+    }
+    newest.task().cancel();
   }
 
   ScanStatus status() {
@@ -208,7 +230,8 @@ final class ScanRun {
     var counters = checkpoint.counters();
     double fraction = checkpoint.fraction();
     if (inner instanceof ScanStateMachine.Scanning scanning) {
-      long runningBytes = tasks.stream().mapToLong(ScanTask::scannedBytes).sum();
+      long runningBytes =
+          tasks.values().stream().mapToLong(running -> running.task().scannedBytes()).sum();
       counters = scanning.totalCounters().plusBytes(runningBytes);
       fraction = ScanStateMachine.fraction(scanning, runningBytes);
     }

@@ -87,6 +87,20 @@ final class ScanUnitLister {
         });
   }
 
+  /// Returns the units that hold data of the buckets. Partitions are examined only if they are
+  /// among the candidates. Never completes synchronously.
+  Future<List<String>> findPriorityUnits(
+      ScanSpec spec, List<String> candidates, List<String> buckets) {
+    var partitions =
+        candidates.stream().filter(id -> ScanUnit.parse(id) instanceof ScanUnit.Partition).toList();
+    var packs = new ArrayList<PackRef>();
+    return listPacks(packs, null)
+        .compose(_ ->
+            buckets.isEmpty()
+                ? Future.succeededFuture(List.of())
+                : findPriorityUnits(spec, partitions, packs, buckets));
+  }
+
   private Future<List<String>> findPriorityUnits(
       ScanSpec spec, List<String> partitions, List<PackRef> packs, List<String> buckets) {
     return findPriorityPartitions(partitions, Set.copyOf(buckets))

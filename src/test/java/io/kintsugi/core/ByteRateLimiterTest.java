@@ -40,4 +40,27 @@ class ByteRateLimiterTest {
     time.advance(Duration.ofMillis(200));
     assertThat(permit.succeeded()).isTrue();
   }
+
+  @Test
+  void queuedRequestsFollowRaisedAndLoweredRate() {
+    bytesPerSecond = 1_000_000;
+    var permits = Stream.generate(() -> limiter.acquire(1_000_000)).limit(200).toList();
+    time.advance(Duration.ofSeconds(2));
+    assertThat(permits).filteredOn(Future::succeeded).hasSize(2);
+    bytesPerSecond = 50_000_000;
+    time.advance(Duration.ofSeconds(2));
+    assertThat(permits).filteredOn(Future::succeeded).hasSize(102);
+    bytesPerSecond = 5_000_000;
+    time.advance(Duration.ofMillis(2_100));
+    assertThat(permits).filteredOn(Future::succeeded).hasSize(112);
+  }
+
+  @Test
+  void cancelledRequestUsesNoBandwidth() {
+    var first = limiter.acquire(1_000_000);
+    var cancelled = limiter.acquire(1_000_000, () -> true);
+    var last = limiter.acquire(1_000_000);
+    time.advance(Duration.ofMillis(200));
+    assertThat(Stream.of(first, cancelled, last)).allMatch(Future::succeeded);
+  }
 }

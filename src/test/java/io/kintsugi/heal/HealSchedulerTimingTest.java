@@ -9,13 +9,16 @@ import io.kintsugi.contract.ObjectContract.LoadReported;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.origin.runtime.BackgroundThrottle;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
@@ -54,6 +57,14 @@ class HealSchedulerTimingTest {
       time = simulated;
       var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), () -> true);
       scheduler = newScheduler;
+      for (char disk = 'a'; disk <= 'j'; disk++) {
+        var throttle = new BackgroundThrottle(simulated);
+        throttle.start();
+        real.bus()
+            .handle(
+                OriginContract.ACQUIRE_BANDWIDTH.at("disk-" + disk),
+                request -> throttle.acquire(request.bytes()).map(new EmptyResponse()));
+      }
       newScheduler.start();
       return real.bus().registered();
     }

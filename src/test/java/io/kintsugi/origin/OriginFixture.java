@@ -3,6 +3,7 @@ package io.kintsugi.origin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
@@ -78,6 +79,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -264,6 +266,22 @@ public final class OriginFixture {
   public <Q extends Record, A extends Record> A request(RpcMethod<Q, A> method, Q request)
       throws Exception {
     return onContext(() -> env.bus().request(method, request));
+  }
+
+  /// Acts as the scan service for one running task. Returns the sum of the bytes that it grants.
+  AtomicLong grantScanBandwidth(long scanTaskId) {
+    var grantedBytes = new AtomicLong();
+    env.bus()
+        .handle(
+            ScanContract.ACQUIRE_SCAN_BANDWIDTH,
+            request -> {
+              if (request.scanTaskId() != scanTaskId) {
+                throw KintsugiException.of(FailureCode.CANCELLED, "The scan task has ended");
+              }
+              grantedBytes.addAndGet(request.bytes());
+              return Future.succeededFuture(new EmptyResponse());
+            });
+    return grantedBytes;
   }
 
   <E extends Record> void publish(Topic<E> topic, E event) {
@@ -477,17 +495,21 @@ public final class OriginFixture {
   }
 
   RecordFindings verifyRecords(
-      String id, String pack, VerifyDepth depth, long bytesPerSecond, List<ExpectedRecord> records)
+      String id,
+      String pack,
+      VerifyDepth depth,
+      @Nullable Long scanTaskId,
+      List<ExpectedRecord> records)
       throws Exception {
     return request(
         OriginContract.VERIFY_RECORDS.at(id),
-        new VerifyRecords(pack, incarnation(id), depth, bytesPerSecond, true, records));
+        new VerifyRecords(pack, incarnation(id), depth, scanTaskId, true, records));
   }
 
   record PartitionResult(List<ShardFinding> findings, PartitionSummary summary) {}
 
   PartitionResult verifyPartition(
-      String id, String partition, VerifyDepth depth, long bytesPerSecond) throws Exception {
+      String id, String partition, VerifyDepth depth, @Nullable Long scanTaskId) throws Exception {
     var result =
         onContext(
                 () -> {
@@ -497,7 +519,7 @@ public final class OriginFixture {
                       .request(
                           OriginContract.VERIFY_PARTITION.at(id),
                           new VerifyPartition(
-                              partition, incarnation(id), depth, bytesPerSecond, source.ticket()))
+                              partition, incarnation(id), depth, scanTaskId, source.ticket()))
                       .compose(_ -> bytes);
                 })
             .toString(UTF_8);

@@ -219,7 +219,7 @@ class OriginPackVerifyTest {
         VICTIM,
         new ExpectedRecord(victim.name(), victim.offset(), victim.sizeBytes(), "0".repeat(64)));
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
-      var result = fixture.verifyRecords("disk-1", packName(), depth, 0, records);
+      var result = fixture.verifyRecords("disk-1", packName(), depth, null, records);
       assertThat(result.findings()).hasSize(1);
       var finding = result.findings().getFirst();
       assertThat(finding.status()).isEqualTo(CORRUPT);
@@ -242,7 +242,7 @@ class OriginPackVerifyTest {
         new ExpectedRecord(
             next.name(), victim.offset() + 64, next.sizeBytes(), next.footerSha256()));
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
-      var result = fixture.verifyRecords("disk-1", packName(), depth, 0, records);
+      var result = fixture.verifyRecords("disk-1", packName(), depth, null, records);
       assertThat(result.findings())
           .extracting(ShardFinding::name)
           .containsExactly(name(VICTIM), name(VICTIM + 1));
@@ -328,9 +328,12 @@ class OriginPackVerifyTest {
 
   @Test
   void verificationRespectsRateLimit() throws Exception {
-    long startNanos = System.nanoTime();
-    fixture.verifyRecords("disk-1", packName(), DEEP, 10_000_000, expected());
-    assertThat(System.nanoTime() - startNanos).isGreaterThan(250_000_000L);
+    var granted = fixture.grantScanBandwidth(7);
+    long readBytes = fixture.verifyRecords("disk-1", packName(), DEEP, 7L, expected()).readBytes();
+    assertThat(granted.get()).isPositive().isBetween(readBytes - 65_536, readBytes);
+    assertThat(fixture.verifyRecords("disk-1", packName(), DEEP, 8L, expected()).findings())
+        .extracting(ShardFinding::status)
+        .containsOnly(UNREACHABLE);
   }
 
   @Test
@@ -343,10 +346,9 @@ class OriginPackVerifyTest {
             new ExpectedRecord(record.name(), 0, 0, ""))) {
       OriginVerticleTest.assertFails(
           INVALID_REQUEST,
-          () -> fixture.verifyRecords("disk-1", packName(), QUICK, 0, List.of(wrong)));
+          () -> fixture.verifyRecords("disk-1", packName(), QUICK, null, List.of(wrong)));
     }
-    OriginVerticleTest.assertFails(
-        INVALID_REQUEST, () -> fixture.verifyRecords("disk-1", packName(), QUICK, -1, List.of()));
+
     fixture.rows.clear();
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> verifyPack(DEEP));
   }
@@ -372,7 +374,7 @@ class OriginPackVerifyTest {
   }
 
   private RecordFindings verifyPack(VerifyDepth depth) throws Exception {
-    return fixture.verifyRecords("disk-1", packName(), depth, 0, expected());
+    return fixture.verifyRecords("disk-1", packName(), depth, null, expected());
   }
 
   private ShardFinding verify(int i, VerifyDepth depth) throws Exception {

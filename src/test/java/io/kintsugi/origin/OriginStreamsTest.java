@@ -90,7 +90,7 @@ class OriginStreamsTest {
     assertThat(
             fixture
                 .verifyPartition(
-                    "disk-1", SHARDS.name(0).partition(), OriginContract.VerifyDepth.DEEP, 0)
+                    "disk-1", SHARDS.name(0).partition(), OriginContract.VerifyDepth.DEEP, null)
                 .summary())
         .extracting(OriginContract.PartitionSummary::names)
         .isEqualTo(40L);

@@ -26,6 +26,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.ShardBlock;
@@ -281,7 +282,7 @@ class OriginVerifyTest {
     Files.createFile(file().resolveSibling("notes.txt"));
     damage(file -> flip(file, 4200));
     for (var depth : VerifyDepth.values()) {
-      var result = fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), depth, 0);
+      var result = fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), depth, null);
       assertThat(result.findings())
           .extracting(ShardFinding::name)
           .containsExactly(
@@ -301,11 +302,11 @@ class OriginVerifyTest {
 
   @Test
   void missingPartitionIsEmptyAndReportsMarkerState() throws Exception {
-    var result = fixture.verifyPartition("disk-1", "fff", QUICK, 0);
+    var result = fixture.verifyPartition("disk-1", "fff", QUICK, null);
     assertThat(result.findings()).isEmpty();
     assertThat(result.summary().markerVerified()).isTrue();
     Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    assertThat(fixture.verifyPartition("disk-1", "fff", QUICK, 0).summary().markerVerified())
+    assertThat(fixture.verifyPartition("disk-1", "fff", QUICK, null).summary().markerVerified())
         .isFalse();
   }
 
@@ -313,14 +314,33 @@ class OriginVerifyTest {
   void listingErrorFailsPartitionVerification() {
     driver.onRead = new DriverError.Io("x", "Input/output error");
     OriginVerticleTest.assertFails(
-        UNAVAILABLE, () -> fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), QUICK, 0));
+        UNAVAILABLE,
+        () -> fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), QUICK, null));
   }
 
   @Test
   void partitionVerificationRespectsRateLimit() throws Exception {
-    long startNanos = System.nanoTime();
-    fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, 2_000_000);
-    assertThat(System.nanoTime() - startNanos).isGreaterThan(200_000_000L);
+    var granted = fixture.grantScanBandwidth(7);
+    long readBytes =
+        fixture
+            .verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, 7L)
+            .summary()
+            .readBytes();
+    assertThat(granted.get()).isPositive().isBetween(readBytes - 65_536, readBytes);
+  }
+
+  @Test
+  void endedScanTaskLeavesShardUncheckedAndOriginHealthy() throws Exception {
+    fixture.grantScanBandwidth(7);
+    var result = fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, 8L);
+    assertThat(result.findings())
+        .extracting(ShardFinding::status)
+        .containsOnly(ShardStatus.UNREACHABLE);
+    var health =
+        fixture.request(
+            OriginHealthContract.GET_ORIGIN_HEALTH.at("disk-1"),
+            new OriginHealthContract.GetOriginHealth("disk-1"));
+    assertThat(health.lastErrors()).isEmpty();
   }
 
   @Test
@@ -335,14 +355,14 @@ class OriginVerifyTest {
         VERIFY_SHARD.at("disk-1"),
         new VerifyShard(SHARDS.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, true));
     assertThat(System.nanoTime() - startNanos).isGreaterThan(150_000_000L);
-    fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, 0);
+    fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, null);
     assertThat(System.nanoTime() - startNanos).isGreaterThan(400_000_000L);
   }
 
   @Test
   void invalidPartitionIsRejected() {
     OriginVerticleTest.assertFails(
-        INVALID_REQUEST, () -> fixture.verifyPartition("disk-1", "../", QUICK, 0));
+        INVALID_REQUEST, () -> fixture.verifyPartition("disk-1", "../", QUICK, null));
   }
 
   private void assertStatusByDepth(

@@ -54,6 +54,7 @@ class PolicyVerticleTest {
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
   private final BlockingQueue<RemapPriorities> remapped = new ArrayBlockingQueue<>(100);
   private volatile @Nullable KintsugiException saveFailure;
+  private volatile boolean losesResponses;
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
 
@@ -87,7 +88,9 @@ class PolicyVerticleTest {
     }
     var row = new PolicyRow(request.name(), request.json(), request.expectedVersion() + 1);
     rows.put(request.name(), row);
-    return Future.succeededFuture(row);
+    return losesResponses
+        ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response"))
+        : Future.succeededFuture(row);
   }
 
   private String deploy() {
@@ -245,5 +248,15 @@ class PolicyVerticleTest {
             .toList();
     Future.all(changes).await();
     assertThat(currentPolicies().scan().version()).isEqualTo(21);
+  }
+
+  @Test
+  void changeThatWasSavedDespiteTimeoutReachesRunningWork() throws Exception {
+    deploy();
+    assertThat(published.poll(20, TimeUnit.SECONDS)).isNotNull();
+    losesResponses = true;
+    expectFailure(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 7_200_000));
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(7_200_000);
+    assertThat(published.poll(20, TimeUnit.SECONDS)).isEqualTo(currentPolicies());
   }
 }

@@ -413,7 +413,6 @@ class ScanPacksTest {
     deploy();
     scan(ScanMode.DEEP);
     assertThat(services.origins.packChecks.getFirst().request().pack()).isEqualTo(SECOND);
-    assertThat(services.origins.packChecks)
-        .allMatch(check -> check.request().bytesPerSecond() == 12_000_000);
+    assertThat(services.origins.packChecks).allMatch(check -> check.request().scanTaskId() != null);
   }
 }

@@ -518,7 +518,7 @@ class ScanVerticleTest {
     scan(ScanMode.DEEP);
     assertThat(next(checks).request().partition()).isEqualTo(vip.partition());
     assertThat(services.origins.partitionChecks)
-        .allMatch(check -> check.request().bytesPerSecond() == 12_000_000 / 6);
+        .allMatch(check -> check.request().scanTaskId() != null);
   }
 
   @Test

@@ -34,16 +34,19 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -83,6 +86,13 @@ public final class InMemoryOrigins {
   public final Map<String, Boolean> hangingUnits = new ConcurrentHashMap<>();
 
   public volatile Consumer<PartitionCheck> beforePartitionCheck = _ -> {};
+
+  /// Stands in for the time that a verification takes.
+  public interface ReadDelay {
+    Future<Void> read(String originId, @Nullable Long scanTaskId, boolean throttled, long bytes);
+  }
+
+  public volatile ReadDelay readDelay = (_, _, _, _) -> Future.succeededFuture();
 
   public InMemoryOrigins(int count) {
     for (int i = 0; i < count; i++) {
@@ -143,8 +153,12 @@ public final class InMemoryOrigins {
                   disk,
                   () -> {
                     verified.add(request.depth() + " " + request.name());
-                    return Future.succeededFuture(
-                        disk.verify(request.name(), request.packLocation(), request.depth()));
+                    var finding =
+                        disk.verify(request.name(), request.packLocation(), request.depth());
+                    return readDelay
+                        .read(
+                            disk.id, request.scanTaskId(), request.throttled(), finding.readBytes())
+                        .map(finding);
                   }));
       bus.handle(
           OriginContract.VERIFY_PARTITION.at(disk.id),
@@ -217,13 +231,20 @@ public final class InMemoryOrigins {
                 new PartitionSummary(true, !disk.markerUnverified, names, readBytes))
             + "\n");
     var sink = env.streams().connect(request.ticket());
+    var context = Objects.requireNonNull(Vertx.currentContext());
+    readDelay
+        .read(disk.id, request.scanTaskId(), true, readBytes)
+        .onComplete(_ -> context.runOnContext(_ -> send(lines, sink)));
+    return Future.succeededFuture(new EmptyResponse());
+  }
+
+  private static void send(Buffer lines, ByteStreamSink sink) {
     for (int from = 0; from < lines.length(); from += CHUNK_BYTES) {
       sink.write(
           Buffer.buffer(
               lines.getString(from, Math.min(lines.length(), from + CHUNK_BYTES)).getBytes(UTF_8)));
     }
     sink.end();
-    return Future.succeededFuture(new EmptyResponse());
   }
 
   private Future<Packs> listPacks(InMemoryDisk disk) {
@@ -250,7 +271,9 @@ public final class InMemoryOrigins {
         findings.add(finding);
       }
     }
-    return Future.succeededFuture(new RecordFindings(findings, !disk.markerUnverified, readBytes));
+    return readDelay
+        .read(disk.id, request.scanTaskId(), request.throttled(), readBytes)
+        .map(new RecordFindings(findings, !disk.markerUnverified, readBytes));
   }
 
   private static Future<ShardOpened> read(

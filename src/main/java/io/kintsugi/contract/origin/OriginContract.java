@@ -71,6 +71,11 @@ public final class OriginContract {
       new RpcMethod<>(
           "origin.call.verify-shard.v1", VerifyShard.class, ShardFinding.class, 3_600_000);
 
+  /// Responds when the origin's rate for background work allows a heal to transfer the bytes.
+  public static final RpcMethod<AcquireBandwidth, EmptyResponse> ACQUIRE_BANDWIDTH =
+      new RpcMethod<>(
+          "origin.call.acquire-bandwidth.v1", AcquireBandwidth.class, EmptyResponse.class, 120_000);
+
   /// Lists the existing partitions in ascending order.
   public static final RpcMethod<ListPartitions, Partitions> LIST_PARTITIONS =
       new RpcMethod<>("origin.call.list-partitions.v1", ListPartitions.class, Partitions.class);
@@ -470,21 +475,21 @@ public final class OriginContract {
   ///
   /// @param packLocation null for a standalone file
   /// @param throttled whether reads are slowed down while clients are busy
-  /// @param bytesPerSecond the read rate limit, or 0 for none
+  /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
   public record VerifyShard(
       String name,
       String incarnation,
       VerifyDepth depth,
       @Nullable PackLocation packLocation,
       boolean throttled,
-      long bytesPerSecond) {
+      @Nullable Long scanTaskId) {
     public VerifyShard(
         String name,
         String incarnation,
         VerifyDepth depth,
         @Nullable PackLocation packLocation,
         boolean throttled) {
-      this(name, incarnation, depth, packLocation, throttled, 0);
+      this(name, incarnation, depth, packLocation, throttled, null);
     }
 
     public VerifyShard(
@@ -513,6 +518,8 @@ public final class OriginContract {
       boolean manifestMissing,
       @Nullable String footerSha256,
       long readBytes) {}
+
+  public record AcquireBandwidth(long bytes) {}
 
   public record ListPacks(String incarnation) {}
 
@@ -547,13 +554,13 @@ public final class OriginContract {
 
   /// Requests verification of records in one pack, which must be ordered by offset.
   ///
-  /// @param bytesPerSecond the read rate limit, or 0 for none
+  /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
   /// @param throttled whether reads are slowed down while clients are busy
   public record VerifyRecords(
       String pack,
       String incarnation,
       VerifyDepth depth,
-      long bytesPerSecond,
+      @Nullable Long scanTaskId,
       boolean throttled,
       List<ExpectedRecord> records) {
     public VerifyRecords {
@@ -592,12 +599,12 @@ public final class OriginContract {
   /// Requests verification of all shard files in a partition. Reads are slowed down while clients
   /// are busy.
   ///
-  /// @param bytesPerSecond the read rate limit, or 0 for none
+  /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
   public record VerifyPartition(
       String partition,
       String incarnation,
       VerifyDepth depth,
-      long bytesPerSecond,
+      @Nullable Long scanTaskId,
       StreamTicket ticket) {}
 
   /// The last line of a partition verification stream.

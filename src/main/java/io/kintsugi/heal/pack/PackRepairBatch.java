@@ -35,6 +35,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,12 +58,13 @@ public final class PackRepairBatch {
   private final WriteSessionManager sessions;
   private final WriteSession session;
   private final RuntimeEnvironment env;
-  private final boolean readBack;
+  private final BooleanSupplier readBackRequired;
   private final List<SegmentRepair> repairs;
   private final Map<SegmentRepair, RepairOutcome> outcomes = new LinkedHashMap<>();
   private final PackRepairVerifier verifier;
   private final PackRepairTransfer transfer;
   private Map<String, OriginState> origins = Map.of();
+  private boolean allReadBack = true;
 
   /// @param repairs one or more repairs that were claimed under the same session
   public PackRepairBatch(
@@ -70,12 +72,12 @@ public final class PackRepairBatch {
       HealThrottle throttle,
       KeyRing keys,
       WriteSessionManager sessions,
-      boolean readBack,
+      BooleanSupplier readBackRequired,
       List<SegmentRepair> repairs) {
     this.sessions = sessions;
     session = repairs.getFirst().claim().session();
     this.env = env;
-    this.readBack = readBack;
+    this.readBackRequired = readBackRequired;
     this.repairs = List.copyOf(repairs);
     verifier = new PackRepairVerifier(env, throttle);
     transfer = new PackRepairTransfer(env, throttle, keys);
@@ -140,6 +142,8 @@ public final class PackRepairBatch {
     if (!chunks.hasNext()) {
       return Future.succeededFuture();
     }
+    boolean readBack = readBackRequired.getAsBoolean();
+    allReadBack &= readBack;
     return transfer
         .readAndRebuild(chunks.next(), !readBack)
         .compose(rebuilt -> {
@@ -261,7 +265,7 @@ public final class PackRepairBatch {
     var byTask = new HashMap<Long, PackRepairItem>();
     var healed = new ArrayList<HealedSegment>();
     var results = new HashMap<PackRepairItem, RepairOutcome>();
-    var timings = new HealResultFactory.Timings(env.nanos() - startNanos, 1, readBack ? 1 : 0);
+    var timings = new HealResultFactory.Timings(env.nanos() - startNanos, 1, allReadBack ? 1 : 0);
     for (var item : items) {
       var claim = item.repair.claim();
       if (item.repair.isAborted()) {

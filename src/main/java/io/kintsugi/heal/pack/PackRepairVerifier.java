@@ -79,7 +79,8 @@ final class PackRepairVerifier {
     packRecords.sort(Comparator.comparingLong(ref -> ref.packed().offset()));
     var records = packRecords.stream().map(PackRepairVerifier::toExpectedRecord).toList();
     var request =
-        new VerifyRecords(pack.name(), pack.incarnation(), depth, 0, !throttle.isExempt(), records);
+        new VerifyRecords(
+            pack.name(), pack.incarnation(), depth, null, !throttle.isExempt(), records);
     return env.bus()
         .request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request)
         .map(response -> {

@@ -9,19 +9,26 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
+import java.util.function.BooleanSupplier;
 
 /// The restripe step of a [SegmentRepair]: requests that the object service rewrite a segment in
 /// its bucket's layout, reading only shards that match their manifest hashes.
 final class RestripeTask {
   private final RuntimeEnvironment env;
   private final HealThrottle throttle;
+  private final BooleanSupplier aborted;
   private final HealTask task;
   private final SegmentShardSet shards;
   private boolean hashesVerified;
   private boolean unneeded;
 
   RestripeTask(
-      RuntimeEnvironment env, HealThrottle throttle, HealTask task, SegmentShardSet shards) {
+      RuntimeEnvironment env,
+      HealThrottle throttle,
+      HealTask task,
+      SegmentShardSet shards,
+      BooleanSupplier aborted) {
+    this.aborted = aborted;
     this.env = env;
     this.throttle = throttle;
     this.task = task;
@@ -67,7 +74,15 @@ final class RestripeTask {
         new RestripeSegment(
             task.bucket(), task.key(), version, segment, task.taskId(), task.attempt());
     return Future.all(permits)
-        .compose(_ -> env.bus().request(ObjectContract.RESTRIPE_SEGMENT, request))
+        .compose(_ ->
+            aborted.getAsBoolean()
+                ? Future.succeededFuture(new RepairStep.Replan())
+                : restripe(request));
+  }
+
+  private Future<RepairStep> restripe(RestripeSegment request) {
+    return env.bus()
+        .request(ObjectContract.RESTRIPE_SEGMENT, request)
         .map(response ->
             switch (response.outcome()) {
               case RESTRIPED -> new RepairStep.Succeed(null);

@@ -1,6 +1,6 @@
 package io.kintsugi.heal.repair;
 
-import io.kintsugi.common.BackgroundThrottle;
+import io.kintsugi.common.ClientLoadMonitor;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
@@ -55,7 +55,7 @@ public final class SegmentRepair {
   private final KeyRing keys;
   private final HealMemoryBudget memoryBudget;
   private final ShardLocationCommitter committer;
-  private final HealPolicy policy;
+
   private final HealClaim claim;
   private final Segment segment;
   private final SegmentShardSet shards;
@@ -66,6 +66,9 @@ public final class SegmentRepair {
   private final Set<String> failedOrigins = new HashSet<>();
   private final Map<Integer, ShardObservation> repaired = new TreeMap<>();
   private final long claimedNanos;
+  private HealPolicy policy;
+  private RuntimeEnvironment.Timer emergencyTimer = () -> false;
+  private long passStartNanos;
   private long queuedNanos;
   private long rebuildNanos;
   private long readBackNanos;
@@ -76,7 +79,7 @@ public final class SegmentRepair {
 
   public SegmentRepair(
       RuntimeEnvironment env,
-      BackgroundThrottle sharedThrottle,
+      ClientLoadMonitor clientLoad,
       KeyRing keys,
       HealMemoryBudget memoryBudget,
       OutageMonitor outages,
@@ -85,7 +88,7 @@ public final class SegmentRepair {
       HealPolicy policy,
       HealClaim claim) {
     this.env = env;
-    throttle = new HealThrottle(sharedThrottle, this::isUrgent);
+    throttle = new HealThrottle(env.bus(), clientLoad, () -> isUrgent() || isAborted());
     this.keys = keys;
     this.memoryBudget = memoryBudget;
     this.committer = committer;
@@ -95,7 +98,7 @@ public final class SegmentRepair {
     shards = new SegmentShardSet(env, throttle, outages, rebalancer, segment);
     trimmer = new ExcessReplicaRemover(outages, rebalancer, claim, shards, committer);
     mover = new ShardMover(outages, rebalancer, claim, shards, trimmer);
-    restripe = new RestripeTask(env, throttle, claim.task(), shards);
+    restripe = new RestripeTask(env, throttle, claim.task(), shards, this::isAborted);
     claimedNanos = env.nanos();
   }
 
@@ -181,7 +184,7 @@ public final class SegmentRepair {
     var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes);
     var writeIds = claim.session().reserve();
     var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session());
-    long startNanos = env.nanos();
+    passStartNanos = env.nanos();
     var reconstructor =
         new ShardReconstructor(
             env,
@@ -193,14 +196,14 @@ public final class SegmentRepair {
             memory.blocks(),
             throttle);
     activeReconstructor = reconstructor;
-    var emergencyTimer = startEmergencyTimer(reconstructor);
+    emergencyTimer = startEmergencyTimer(reconstructor);
     return reconstructor
         .run()
         .onComplete(_ -> memoryBudget.release(memory))
         .compose(outcome -> {
           emergencyTimer.cancel();
           activeReconstructor = null;
-          rebuildNanos += env.nanos() - startNanos;
+          rebuildNanos += env.nanos() - passStartNanos;
           return verifyRebuilt(sources, targets, outcome);
         })
         .onComplete(_ -> writeIds.release());
@@ -223,8 +226,8 @@ public final class SegmentRepair {
     CrashPoint.HEAL_BUILT.hit();
     var written = outcome.written();
     return policy.healVerificationRequired()
-        ? readBack(written).compose(this::commit)
-        : commit(written);
+        ? readBack(written).compose(verified -> commit(verified, true))
+        : commit(written, false);
   }
 
   /// Returns the targets whose stored bytes match the manifest hash.
@@ -257,7 +260,7 @@ public final class SegmentRepair {
         });
   }
 
-  private Future<RepairOutcome> commit(List<ShardTarget> verified) {
+  private Future<RepairOutcome> commit(List<ShardTarget> verified, boolean wasReadBack) {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
     }
@@ -272,12 +275,12 @@ public final class SegmentRepair {
             .toList();
     return repaired.isEmpty()
         ? committer.commitBatched(
-            shards, moves, timings(), () -> commitIndividually(verified, moves))
-        : commitIndividually(verified, moves);
+            shards, moves, timings(), () -> commitIndividually(verified, moves, wasReadBack))
+        : commitIndividually(verified, moves, wasReadBack);
   }
 
   private Future<RepairOutcome> commitIndividually(
-      List<ShardTarget> verified, List<ShardMove> moves) {
+      List<ShardTarget> verified, List<ShardMove> moves, boolean wasReadBack) {
     return committer
         .commit(moves)
         .compose(moved -> {
@@ -285,7 +288,7 @@ public final class SegmentRepair {
           for (var target : verified) {
             if (moved.movedIndexes().contains(target.index())) {
               repaired.put(target.index(), shards.get(target.index()));
-              boolean wasReadBack = policy.healVerificationRequired();
+
               shards.recordRepair(
                   ShardObservation.of(target.location(), ShardStatus.HEALTHY, wasReadBack, ""));
             }
@@ -373,8 +376,9 @@ public final class SegmentRepair {
     if (!claim.isEmergency()) {
       return () -> false;
     }
+    long elapsedMillis = Duration.ofNanos(env.nanos() - passStartNanos).toMillis();
     return env.after(
-        Duration.ofMillis(policy.emergencyHealTimeoutMillis()),
+        Duration.ofMillis(Math.max(0, policy.emergencyHealTimeoutMillis() - elapsedMillis)),
         () -> {
           LOG.warn("Emergency heal pass timed out task={}", claim.task().taskId());
           env.bus()
@@ -469,6 +473,14 @@ public final class SegmentRepair {
 
   public HealClaim claim() {
     return claim;
+  }
+
+  /// Applies a changed policy to the remaining steps and to the timeout of the running pass.
+  public void applyPolicy(HealPolicy changed) {
+    policy = changed;
+    if (activeReconstructor != null && emergencyTimer.cancel()) {
+      emergencyTimer = startEmergencyTimer(activeReconstructor);
+    }
   }
 
   /// Returns whether the repair must not be throttled, which can change as it finds more damage.

@@ -62,7 +62,7 @@ final class ShardNameLister {
     env.bus()
         .request(
             OriginContract.VERIFY_PARTITION.at(originId),
-            new VerifyPartition(partition, incarnation, VerifyDepth.QUICK, 0, source.ticket()))
+            new VerifyPartition(partition, incarnation, VerifyDepth.QUICK, null, source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           promise.tryFail(cause);

@@ -245,7 +245,7 @@ public final class PackRecordCopier {
   private Future<?> readBack(String pack, List<Copy> packCopies) {
     var records = packCopies.stream().map(Copy::expectedCopy).toList();
     var verifyRequest =
-        new VerifyRecords(pack, request.incarnation(), VerifyDepth.FORENSIC, 0, false, records);
+        new VerifyRecords(pack, request.incarnation(), VerifyDepth.FORENSIC, null, false, records);
     return PackVerifier.verify(origin, verifyRequest)
         .onSuccess(response -> {
           var findingsByName = new HashMap<String, ShardFinding>();

@@ -1,9 +1,7 @@
 package io.kintsugi.origin.runtime;
 
-import io.kintsugi.common.BackgroundThrottle;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -24,7 +22,6 @@ import io.vertx.core.Future;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -76,16 +73,8 @@ public final class ShardOrigin extends AbstractOrigin {
     deviceMonitor = new DeviceMonitor(context, env, healthTracker::recordDeviceHealth);
   }
 
-  /// Returns the function that a verification calls with the size of each read. Its result
-  /// completes when the next read may start.
-  ///
-  /// @param bytesPerSecond the verification's own limit, or 0 for none
-  /// @param throttled whether the [BackgroundThrottle] applies as well
-  public LongFunction<Future<Void>> readPermits(long bytesPerSecond, boolean throttled) {
-    var limiter = new ByteRateLimiter(env, () -> bytesPerSecond);
-    return throttled
-        ? bytes -> Future.all(limiter.acquire(bytes), throttle.acquire(id(), bytes)).mapEmpty()
-        : limiter::acquire;
+  public BackgroundThrottle throttle() {
+    return throttle;
   }
 
   /// Sets the callback for a change of root, marker or incarnation, which invalidates all open

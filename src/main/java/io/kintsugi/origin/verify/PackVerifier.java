@@ -8,7 +8,6 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -42,15 +41,10 @@ public final class PackVerifier {
     this.origin = origin;
     this.depth = request.depth();
     this.records = records;
-    readPermits = origin.readPermits(request.bytesPerSecond(), request.throttled());
+    readPermits = origin.throttle().readPermits(request.scanTaskId(), request.throttled());
   }
 
   public static Future<RecordFindings> verify(ShardOrigin origin, VerifyRecords request) {
-    if (request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Rate limit must not be negative: " + request.bytesPerSecond());
-    }
     var records =
         request.records().stream().map(record -> toExpectedShard(request.pack(), record)).toList();
     origin.requireOwned(request.incarnation());

@@ -55,7 +55,7 @@ public final class PartitionVerifier {
     this.origin = origin;
     this.request = request;
     this.sink = sink;
-    readPermits = origin.readPermits(request.bytesPerSecond(), true);
+    readPermits = origin.throttle().readPermits(request.scanTaskId(), true);
   }
 
   /// Starts the verification. Results and errors are reported on the stream.

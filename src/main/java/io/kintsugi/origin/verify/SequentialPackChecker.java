@@ -92,8 +92,9 @@ final class SequentialPackChecker {
     }
     var target = buffer;
     long offset = neededOffset;
-    origin
-        .run(() -> pack.read(ByteBuffer.wrap(target, 0, length), offset))
+    readPermits
+        .apply(length)
+        .compose(_ -> origin.run(() -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
         .onSuccess(read -> {
           bufferOffset = offset;
           bufferedBytes = read;
@@ -102,7 +103,7 @@ final class SequentialPackChecker {
             // The pack was truncated after it was opened.
             packBytes = offset + read;
           }
-          readPermits.apply(read).onSuccess(_ -> checkAndContinue(done));
+          checkAndContinue(done);
         })
         .onFailure(cause -> {
           if (DriverErrorMapper.driverError(cause) == null) {

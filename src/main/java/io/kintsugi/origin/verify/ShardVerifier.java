@@ -191,8 +191,12 @@ public final class ShardVerifier {
       return;
     }
     hintReadAhead(range.offset());
-    (shard.file().prefersLargeReads() ? checkZeroCopy(range) : checkBuffered(range))
-        .compose(readPermits::apply)
+    boolean large = shard.file().prefersLargeReads();
+    int length = readLength(range, large ? LARGE_READ_BYTES : VerifyBufferPool.BUFFER_BYTES);
+    readPermits
+        .apply(length)
+        .compose(_ ->
+            large ? checkZeroCopy(range.offset(), length) : checkBuffered(range.offset(), length))
         .onSuccess(_ -> checkNextRange(checked))
         .onFailure(checked::fail);
   }
@@ -208,34 +212,34 @@ public final class ShardVerifier {
   }
 
   /// Checks the driver's own buffer on the I/O thread and returns the number of bytes read.
-  private Future<Integer> checkZeroCopy(ShardChecker.ReadRange range) {
-    int length = readLength(range, LARGE_READ_BYTES);
+  private Future<Integer> checkZeroCopy(long offset, int length) {
     return origin
         .run(() -> {
-          var borrowed = shard.file().readPooled(range.offset(), length);
+          var borrowed = shard.file().readPooled(offset, length);
           if (borrowed == null) {
             return OptionalInt.empty();
           }
           try {
-            return OptionalInt.of(feed(borrowed.bytes(), range.offset(), length));
+            return OptionalInt.of(feed(borrowed.bytes(), offset, length));
           } finally {
             borrowed.release().run();
           }
         })
         .compose(read -> {
           readBytes += read.orElse(0);
-          return read.isEmpty() ? checkBuffered(range) : Future.succeededFuture(read.getAsInt());
+          return read.isEmpty()
+              ? checkBuffered(offset, length)
+              : Future.succeededFuture(read.getAsInt());
         });
   }
 
-  private Future<Integer> checkBuffered(ShardChecker.ReadRange range) {
-    int length = readLength(range, VerifyBufferPool.BUFFER_BYTES);
+  private Future<Integer> checkBuffered(long offset, int length) {
     if (window.length < length) {
       window = origin.verifyBuffers.acquire(length);
     }
-    return readInto(window, range.offset(), length)
+    return readInto(window, offset, length)
         .map(read -> ByteBuffer.wrap(window, 0, read))
-        .compose(bytes -> origin.env().compute(() -> feed(bytes, range.offset(), length)));
+        .compose(bytes -> origin.env().compute(() -> feed(bytes, offset, length)));
   }
 
   /// After the first window, a deep check reads sequentially.

@@ -72,7 +72,7 @@ final class OriginPartitionScanTask implements ScanTask {
     reader =
         new PartitionFindingsReader(
             context.env(), context.scanId(), new OriginRef(unit.originId(), incarnation));
-    return reader.read(unit.name(), context.depth(), context.shareBytesPerSecond());
+    return reader.read(unit.name(), context.depth(), context.taskId());
   }
 
   private Future<Outcome> report(OriginFindings findings, Instant watermark) {
@@ -157,10 +157,5 @@ final class OriginPartitionScanTask implements ScanTask {
     if (reader != null) {
       reader.cancel();
     }
-  }
-
-  @Override
-  public long shareBytesPerSecond() {
-    return context.shareBytesPerSecond();
   }
 }

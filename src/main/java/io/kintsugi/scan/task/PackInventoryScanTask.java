@@ -187,9 +187,4 @@ final class PackInventoryScanTask implements ScanTask {
       activeScanner.cancel();
     }
   }
-
-  @Override
-  public long shareBytesPerSecond() {
-    return context.shareBytesPerSecond();
-  }
 }

@@ -107,7 +107,7 @@ final class PackPageScanner {
       }
     }
     return verifyClient
-        .verify(refs, context.shareBytesPerSecond())
+        .verify(refs)
         .compose(found -> {
           findings.putAll(found);
           return context

@@ -62,9 +62,4 @@ final class PackScanTask implements ScanTask {
       activeScanner.cancel();
     }
   }
-
-  @Override
-  public long shareBytesPerSecond() {
-    return context.shareBytesPerSecond();
-  }
 }

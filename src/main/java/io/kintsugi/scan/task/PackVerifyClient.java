@@ -19,15 +19,15 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Requests verification of packed records in batches small enough to finish before the request
-/// timeout. After an origin fails once, its remaining records are reported as unreachable.
+/// Requests verification of packed records in batches. After an origin fails once, its remaining
+/// records are reported as unreachable.
 final class PackVerifyClient {
   private static final Logger LOG = LoggerFactory.getLogger(PackVerifyClient.class);
   private static final int MAX_REQUEST_RECORDS = 1024;
   private static final long MAX_REQUEST_BYTES = 32L << 20;
 
-  /// Target duration of a rate-limited request, a quarter of its timeout.
-  private static final long REQUEST_SECONDS = 30;
+  /// A request may wait long for bandwidth. The origin applies its own timeout to each read.
+  private static final long REQUEST_TIMEOUT_MILLIS = 3_600_000;
 
   private final ScanTaskContext context;
   private final Set<String> failedOrigins = new HashSet<>();
@@ -53,22 +53,19 @@ final class PackVerifyClient {
   record RecordRef(String originId, String incarnation, String pack, ExpectedRecord record) {}
 
   /// Returns the findings for unhealthy records, by name. Fails only if cancelled.
-  Future<Map<String, ShardFinding>> verify(List<RecordRef> refs, long bytesPerSecond) {
+  Future<Map<String, ShardFinding>> verify(List<RecordRef> refs) {
     var findingsByName = new HashMap<String, ShardFinding>();
     return SequentialFutures.forEach(
-            splitIntoRequests(refs, bytesPerSecond),
+            splitIntoRequests(refs),
             batch ->
-                send(batch, bytesPerSecond)
+                send(batch)
                     .onSuccess(findings ->
                         findings.forEach(finding -> findingsByName.put(finding.name(), finding))))
         .map(_ -> findingsByName);
   }
 
-  private List<List<RecordRef>> splitIntoRequests(List<RecordRef> refs, long bytesPerSecond) {
-    long maxBytes =
-        bytesPerSecond == 0
-            ? MAX_REQUEST_BYTES
-            : Math.min(MAX_REQUEST_BYTES, bytesPerSecond * REQUEST_SECONDS);
+  private List<List<RecordRef>> splitIntoRequests(List<RecordRef> refs) {
+
     var requests = new ArrayList<List<RecordRef>>();
     var batch = new ArrayList<RecordRef>();
     long bytes = 0;
@@ -77,7 +74,7 @@ final class PackVerifyClient {
       boolean full =
           batch.size() == MAX_REQUEST_RECORDS
               || (context.depth() != VerifyDepth.QUICK
-                  && bytes + next.record().sizeBytes() > maxBytes);
+                  && bytes + next.record().sizeBytes() > MAX_REQUEST_BYTES);
       if (!batch.isEmpty() && (differentPack || full)) {
         requests.add(List.copyOf(batch));
         batch.clear();
@@ -98,7 +95,7 @@ final class PackVerifyClient {
         && ref.pack().equals(other.pack());
   }
 
-  private Future<List<ShardFinding>> send(List<RecordRef> refs, long bytesPerSecond) {
+  private Future<List<ShardFinding>> send(List<RecordRef> refs) {
     if (cancelled) {
       return ScanTaskContext.cancelledFuture();
     }
@@ -112,13 +109,14 @@ final class PackVerifyClient {
             first.pack(),
             first.incarnation(),
             context.depth(),
-            bytesPerSecond,
+            context.taskId(),
             true,
             refs.stream().map(RecordRef::record).toList());
     return context
         .env()
         .bus()
-        .request(OriginContract.VERIFY_RECORDS.at(first.originId()), request)
+        .request(
+            OriginContract.VERIFY_RECORDS.at(first.originId()), request, REQUEST_TIMEOUT_MILLIS)
         .map(response -> extractFindings(refs, response))
         .otherwise(cause -> {
           var failure = KintsugiException.from(cause);

@@ -47,7 +47,7 @@ final class PartitionFindingsReader {
   }
 
   /// Never fails; an incomplete stream yields untrusted findings.
-  Future<OriginFindings> read(String partition, VerifyDepth depth, long bytesPerSecond) {
+  Future<OriginFindings> read(String partition, VerifyDepth depth, long taskId) {
     // Attach the handlers first, because data may arrive before the response.
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(this::onFailure)
@@ -56,8 +56,7 @@ final class PartitionFindingsReader {
     env.bus()
         .request(
             OriginContract.VERIFY_PARTITION.at(origin.originId()),
-            new VerifyPartition(
-                partition, origin.incarnation(), depth, bytesPerSecond, source.ticket()))
+            new VerifyPartition(partition, origin.incarnation(), depth, taskId, source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           onFailure(cause);

@@ -58,11 +58,6 @@ final class PartitionScanTask implements ScanTask {
   }
 
   @Override
-  public long shareBytesPerSecond() {
-    return context.shareBytesPerSecond();
-  }
-
-  @Override
   public long scannedBytes() {
     long bytes = 0;
     for (var row : rows) {
@@ -125,8 +120,7 @@ final class PartitionScanTask implements ScanTask {
       return Future.succeededFuture();
     }
     var usableOrigins = origins.values().stream().filter(DamageClassifier::hasValidMarker).toList();
-    long bytesPerSecond =
-        ScanBandwidthAllocator.perOrigin(context.shareBytesPerSecond(), usableOrigins.size());
+
     var pending = new ArrayList<Future<Void>>();
     for (var origin : usableOrigins) {
       var incarnation = origin.incarnation();
@@ -137,7 +131,7 @@ final class PartitionScanTask implements ScanTask {
         readers.put(origin.id(), reader);
         pending.add(
             reader
-                .read(partition, spec.depth(), bytesPerSecond)
+                .read(partition, spec.depth(), context.taskId())
                 .map(result -> {
                   originResults.put(origin.id(), result);
                   return null;
@@ -285,7 +279,9 @@ final class PartitionScanTask implements ScanTask {
             DamageClassifier.shardName(row.segment(), location),
             location.incarnation(),
             spec.depth(),
-            location.packed());
+            location.packed(),
+            true,
+            context.taskId());
     return env.bus()
         .request(OriginContract.VERIFY_SHARD.at(location.originId()), request)
         .map(finding ->

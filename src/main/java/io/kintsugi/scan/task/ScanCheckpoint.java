@@ -48,6 +48,23 @@ public record ScanCheckpoint(
     return planned(objectsTotal, bytesTotal, null);
   }
 
+  ScanCheckpoint withPriorityUnits(List<String> units) {
+    return new ScanCheckpoint(
+        started,
+        units,
+        lastUnit,
+        inPriorityUnits,
+        counters,
+        objectsTotal,
+        bytesTotal,
+        fraction,
+        activeMillis,
+        incarnations,
+        reason,
+        watermark,
+        nextUnits);
+  }
+
   ScanCheckpoint withReason(String endReason) {
     return new ScanCheckpoint(
         started,

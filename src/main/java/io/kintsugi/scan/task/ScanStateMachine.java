@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The immutable state of a scan and its transitions; decides which [ScanUnit] runs next.
@@ -51,6 +52,10 @@ public sealed interface ScanStateMachine {
         sum = sum.plus(counters);
       }
       return sum;
+    }
+
+    public List<String> unstartedUnits() {
+      return units.subList(nextPosition, units.size());
     }
 
     public int pendingUnits() {
@@ -136,6 +141,33 @@ public sealed interface ScanStateMachine {
     }
     remaining.forEach(unit -> ids.add(unit.rankedId(ids.size())));
     return start(checkpoint, ids, List.of(), Map.of());
+  }
+
+  /// Puts the given units ahead of the other unstarted ones. The checkpoint can only describe a
+  /// list of priority units followed by sorted ones, so the started units join that list.
+  static Scanning prioritize(Scanning scanning, List<String> priority) {
+    var first = new HashSet<>(priority);
+    var remaining =
+        scanning.unstartedUnits().stream()
+            .sorted()
+            .collect(Collectors.partitioningBy(first::contains));
+    var priorityUnits = new ArrayList<>(scanning.units().subList(0, scanning.nextPosition()));
+    priorityUnits.addAll(remaining.getOrDefault(true, List.of()));
+    var units = new ArrayList<>(priorityUnits);
+    units.addAll(remaining.getOrDefault(false, List.of()));
+    if (units.equals(scanning.units())) {
+      return scanning;
+    }
+    return new Scanning(
+        scanning.checkpoint().withPriorityUnits(priorityUnits),
+        List.copyOf(units),
+        priorityUnits.size(),
+        scanning.completedPrefix(),
+        scanning.nextPosition(),
+        scanning.running(),
+        scanning.requeued(),
+        scanning.completedAhead(),
+        scanning.prefixCounters());
   }
 
   private static int positionAfter(

@@ -36,6 +36,4 @@ public interface ScanTask {
   default long scannedBytes() {
     return 0;
   }
-
-  long shareBytesPerSecond();
 }

@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 
 /// The parameters of a scan task and the reporting operations common to all task types.
 ///
-/// @param shareBytesPerSecond the task's read limit, or 0 for none
+/// @param taskId identifies the task when origins ask for bandwidth
 /// @param watermark supplies the time up to which the task records coverage
 /// @param issueSink receives issues while a long task is still running
 /// @param objectSink receives the write id of the first segment of each checked object
@@ -38,7 +38,7 @@ public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
     ScanSpec spec,
-    long shareBytesPerSecond,
+    long taskId,
     CommitWatermarkCache watermark,
     Consumer<List<Issue>> issueSink,
     Consumer<List<String>> objectSink) {

@@ -78,7 +78,7 @@ final class SegmentChecker {
     }
     refs.sort(BY_LOCATION);
     return verifyClient
-        .verify(refs, context.shareBytesPerSecond())
+        .verify(refs)
         .map(found -> {
           findings.putAll(found);
           return null;
@@ -135,12 +135,11 @@ final class SegmentChecker {
                   .filter(location ->
                       location.packed() == null && needsVerification(segment, location, findings))
                   .toList();
-          long bytesPerSecond =
-              ScanBandwidthAllocator.perOrigin(context.shareBytesPerSecond(), files.size());
+
           return Future.all(
               files.stream()
                   .map(location ->
-                      verifyShard(segment, location, bytesPerSecond)
+                      verifyShard(segment, location)
                           .map(finding -> {
                             findings.put(finding.name(), finding);
                             fileReadBytes += finding.readBytes();
@@ -154,8 +153,7 @@ final class SegmentChecker {
     return fileReadBytes + verifyClient.readBytes();
   }
 
-  private Future<ShardFinding> verifyShard(
-      Segment segment, ShardLocation location, long bytesPerSecond) {
+  private Future<ShardFinding> verifyShard(Segment segment, ShardLocation location) {
     var name = DamageClassifier.shardName(segment, location);
     return context
         .env()
@@ -163,7 +161,7 @@ final class SegmentChecker {
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
             new VerifyShard(
-                name, location.incarnation(), context.depth(), null, true, bytesPerSecond))
+                name, location.incarnation(), context.depth(), null, true, context.taskId()))
         .otherwise(cause ->
             new ShardFinding(
                 name,

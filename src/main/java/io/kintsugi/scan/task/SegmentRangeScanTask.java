@@ -140,9 +140,4 @@ final class SegmentRangeScanTask implements ScanTask {
   public void cancel() {
     verifyClient.cancel();
   }
-
-  @Override
-  public long shareBytesPerSecond() {
-    return context.shareBytesPerSecond();
-  }
 }

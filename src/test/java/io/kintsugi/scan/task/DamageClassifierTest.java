@@ -281,23 +281,4 @@ class DamageClassifierTest {
     assertThat(issues.getFirst().severity()).isEqualTo(Severity.LOW);
     assertThat(issues.getFirst().description()).isEqualTo("2 orphan shards on disk-a, disk-b");
   }
-
-  @Test
-  void bandwidthSharesStayWithinLimit() {
-    assertThat(ScanBandwidthAllocator.allocate(0, 5, 3, 3))
-        .isEqualTo(ScanBandwidthAllocator.UNLIMITED);
-    long allocated = 0;
-    for (int free = 4; free > 0; free--) {
-      long share = ScanBandwidthAllocator.allocate(100_000_000, allocated, free, 1000);
-      assertThat(share).isEqualTo(25_000_000);
-      allocated += share;
-    }
-    assertThat(ScanBandwidthAllocator.allocate(100_000_000, 0, 4, 1)).isEqualTo(100_000_000);
-    assertThat(ScanBandwidthAllocator.allocate(100_000_000, 100_000_000, 3, 7))
-        .isEqualTo(ScanBandwidthAllocator.NONE);
-    assertThat(ScanBandwidthAllocator.allocate(10_000_000, 25_000_000, 3, 7))
-        .isEqualTo(ScanBandwidthAllocator.NONE);
-    assertThat(ScanBandwidthAllocator.perOrigin(25_000_000, 8)).isEqualTo(3_125_000);
-    assertThat(ScanBandwidthAllocator.perOrigin(ScanBandwidthAllocator.UNLIMITED, 8)).isZero();
-  }
 }
