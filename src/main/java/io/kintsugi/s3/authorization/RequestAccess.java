@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.authorization.AccessDecision;
 import io.kintsugi.authorization.AccessRequest;
 import io.kintsugi.authorization.BucketAccessRules;
-import io.kintsugi.authorization.HttpConditionValues;
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
@@ -14,6 +13,7 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.web.auth.HttpConditionValues;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 

@@ -4,13 +4,13 @@ import static io.kintsugi.authorization.ConditionValues.optional;
 
 import io.kintsugi.authorization.ConditionKeys;
 import io.kintsugi.authorization.ConditionValues;
-import io.kintsugi.authorization.HttpConditionValues;
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
+import io.kintsugi.web.auth.HttpConditionValues;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -1,7 +1,9 @@
-package io.kintsugi.authorization;
+package io.kintsugi.web.auth;
 
 import static io.kintsugi.authorization.ConditionValues.optional;
 
+import io.kintsugi.authorization.ConditionKeys;
+import io.kintsugi.authorization.ConditionValues;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Instant;
 import java.util.List;
