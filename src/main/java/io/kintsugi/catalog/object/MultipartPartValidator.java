@@ -1,13 +1,12 @@
 package io.kintsugi.catalog.object;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -87,13 +86,9 @@ public final class MultipartPartValidator {
 
   /// Returns the MD5 of the parts' MD5s, followed by the part count.
   static String multipartEtag(List<PartRef> parts) {
-    try {
-      var md5 = MessageDigest.getInstance("MD5");
-      parts.forEach(ref -> md5.update(HexFormat.of().parseHex(normalizeEtag(ref.etag()))));
-      return HexFormat.of().formatHex(md5.digest()) + "-" + parts.size();
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    var md5 = Digests.newDigest("MD5");
+    parts.forEach(ref -> md5.update(HexFormat.of().parseHex(normalizeEtag(ref.etag()))));
+    return HexFormat.of().formatHex(md5.digest()) + "-" + parts.size();
   }
 
   static boolean isMd5(String etag) {

@@ -1,11 +1,11 @@
 package io.kintsugi.federation.read;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 
 /// Running SHA-256 of a stream, used to check that two streams start with the same bytes.
 final class StreamPrefixDigest {
@@ -13,17 +13,12 @@ final class StreamPrefixDigest {
   private static final int MAX_INLINE_HASH_BYTES = 16 * 1024;
 
   private final RuntimeEnvironment env;
-  private final MessageDigest digest;
+  private final MessageDigest digest = Digests.newDigest("SHA-256");
   private Future<Void> pending = Future.succeededFuture();
   private long lengthBytes;
 
   StreamPrefixDigest(RuntimeEnvironment env) {
     this.env = env;
-    try {
-      digest = MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available", e);
-    }
   }
 
   long lengthBytes() {

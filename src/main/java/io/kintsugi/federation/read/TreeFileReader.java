@@ -3,6 +3,7 @@ package io.kintsugi.federation.read;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.CacheWriteTee;
+import io.kintsugi.common.Digests;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
@@ -21,8 +22,6 @@ import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -74,12 +73,8 @@ public final class TreeFileReader {
             Long.toString(fingerprint.sizeBytes()),
             fingerprint.modified().toString(),
             String.valueOf(fingerprint.tag()));
-    try {
-      var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
-      return HexFormat.of().formatHex(digest, 0, CACHE_ID_BYTES);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
+    var digest = Digests.newDigest("SHA-256").digest(text.getBytes(UTF_8));
+    return HexFormat.of().formatHex(digest, 0, CACHE_ID_BYTES);
   }
 
   public Future<OpenedEntry> read(Tree tree, ReadEntry request) {

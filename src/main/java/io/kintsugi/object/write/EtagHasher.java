@@ -1,18 +1,18 @@
 package io.kintsugi.object.write;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /// Computes the MD5 ETag of a body across its segments. It runs in parallel with erasure coding,
 /// which takes about as long.
 public final class EtagHasher {
   private final OrderedComputeQueue queue;
-  private final MessageDigest md5 = newMd5();
+  private final MessageDigest md5 = Digests.newDigest("MD5");
   private final boolean enabled;
 
   public EtagHasher(RuntimeEnvironment env) {
@@ -59,13 +59,5 @@ public final class EtagHasher {
   /// Returns the MD5 as 32 lower-case hex digits.
   public Future<String> finish() {
     return queue.submit(0, () -> HexFormat.of().formatHex(md5.digest()));
-  }
-
-  private static MessageDigest newMd5() {
-    try {
-      return MessageDigest.getInstance("MD5");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("MD5 is not available in this JDK", e);
-    }
   }
 }
