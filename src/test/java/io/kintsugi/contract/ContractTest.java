@@ -1,12 +1,10 @@
 package io.kintsugi.contract;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static io.kintsugi.contract.ContractReflection.TYPES;
+import static io.kintsugi.contract.ContractReflection.addressFields;
+import static io.kintsugi.contract.ContractReflection.randomValue;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
-import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
@@ -30,15 +28,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Checks that every bus message is immutable, survives serialization and is documented (F1).
 class ContractTest {
-  private static final List<Class<?>> TYPES =
-      new ClassFileImporter()
-              .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-              .importPackages("io.kintsugi.contract")
-              .stream()
-              .<Class<?>>map(JavaClass::reflect)
-              .sorted(java.util.Comparator.comparing(Class::getName))
-              .toList();
-
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void recordsSurviveJsonRoundTrip(long seed) {
@@ -137,67 +126,9 @@ class ContractTest {
     assertThat(documented).containsExactlyInAnyOrderElementsOf(declared);
   }
 
-  private static List<Field> addressFields() {
-    var fields = new ArrayList<Field>();
-    for (var type : TYPES) {
-      for (var field : type.getDeclaredFields()) {
-        if (field.getType() == RpcMethod.class || field.getType() == Topic.class) {
-          fields.add(field);
-        }
-      }
-    }
-    return fields;
-  }
-
   private static String address(Field field) throws ReflectiveOperationException {
     var value = field.get(null);
     return value instanceof RpcMethod<?, ?> call ? call.address() : ((Topic<?>) value).address();
-  }
-
-  private static Object randomValue(Type type, Random random) {
-    if (type instanceof ParameterizedType parameterized) {
-      var arguments = parameterized.getActualTypeArguments();
-      return parameterized.getRawType() == List.class
-          ? List.of(randomValue(arguments[0], random), randomValue(arguments[0], random))
-          : Map.of(randomValue(arguments[0], random), randomValue(arguments[1], random));
-    }
-    var c = (Class<?>) type;
-    if (c == ErasureLayout.class) {
-      return new ErasureLayout(1 + random.nextInt(16), random.nextInt(9));
-    }
-    if (c.isRecord()) {
-      return randomRecord(c, random);
-    }
-    if (c.isEnum()) {
-      var constants = c.getEnumConstants();
-      return constants[random.nextInt(constants.length)];
-    }
-    return switch (c.getSimpleName()) {
-      case "int", "Integer" -> random.nextInt();
-      case "long", "Long" -> random.nextLong();
-      case "double", "Double" -> random.nextInt(1000) / 8.0;
-      case "boolean", "Boolean" -> random.nextBoolean();
-      case "Instant" -> Instant.ofEpochMilli(random.nextInt(Integer.MAX_VALUE));
-      case "InlineBytes" -> InlineBytes.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
-      case "String" -> "text \"ü\u0000\uD83D\uDE00 " + random.nextInt();
-      default -> throw new AssertionError("No random value generator for " + c);
-    };
-  }
-
-  private static Object randomRecord(Class<?> type, Random random) {
-    var components = type.getRecordComponents();
-    var types = new Class<?>[components.length];
-    var values = new Object[components.length];
-    for (int i = 0; i < components.length; i++) {
-      types[i] = components[i].getType();
-      values[i] = randomValue(components[i].getGenericType(), random);
-    }
-    try {
-      var constructor = type.getDeclaredConstructor(types);
-      return constructor.newInstance(values);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError(type.toString(), e);
-    }
   }
 
   private static Object get(RecordComponent component, Object record) {

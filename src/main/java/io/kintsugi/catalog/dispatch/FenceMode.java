@@ -3,7 +3,7 @@ package io.kintsugi.catalog.dispatch;
 /// How a catalog method relates to the fence and the journal.
 public enum FenceMode {
   /// Handles the request even while the catalog is fenced, when its rows may be missing or
-  /// outdated. Only for what recovery itself needs, and for reports that nothing acts on.
+  /// outdated. Only for what startup and recovery need, and for reports.
   IGNORE_FENCE,
   /// Rejects the request while the catalog is fenced.
   CHECK_FENCE,

@@ -1,7 +1,6 @@
 package io.kintsugi.catalog.object;
 
 import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
-import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
@@ -40,7 +39,7 @@ public final class CatalogObjectHandlers {
             config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
     dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
     dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
-    dispatcher.handle(CatalogContract.CLOSE_SESSION, IGNORE_FENCE, sessions::close);
+    dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);
     var commits = new CommitBatcher(databases.commits(), commitQueue, env);
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.recovery;
 
+import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
@@ -17,10 +18,10 @@ public final class CatalogRecoveryHandlers {
         CatalogJournalContract.READ_CHANGES, IGNORE_FENCE, dispatcher.changeLog()::read);
     dispatcher.handle(CatalogJournalContract.SET_FENCE, IGNORE_FENCE, dispatcher.fence()::set);
     var snapshots = new SnapshotRepository(databases.general(), dispatcher.fence());
-    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, IGNORE_FENCE, snapshots::create);
-    dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, IGNORE_FENCE, snapshots::read);
+    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, CHECK_FENCE, snapshots::create);
+    dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, CHECK_FENCE, snapshots::read);
     dispatcher.handle(
-        CatalogJournalContract.TRUNCATE_CHANGES, IGNORE_FENCE, snapshots::truncateChanges);
+        CatalogJournalContract.TRUNCATE_CHANGES, CHECK_FENCE, snapshots::truncateChanges);
     // Uses the pool for long queries, because finishing a rebuild reads every shard location.
     var rebuild =
         new CatalogRebuildRepository(

@@ -146,7 +146,6 @@ public final class SnapshotRepository {
   }
 
   public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
-    fence.requireUnfenced();
     return db.inTransaction(tx -> Database.run(tx, "TRUNCATE snapshot_row"))
         .compose(_ -> deleteChangesUpTo(request.upToSeq()))
         .map(_ -> new EmptyResponse());
