@@ -27,7 +27,9 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -59,6 +61,20 @@ class ArchitectureTest {
   private static final String[] FEATURE_PACKAGES =
       FEATURES.stream().map(feature -> BASE + "." + feature + "..").toArray(String[]::new);
 
+  /// The groups of packages that depend on each other. A group may shrink, but no package may join
+  /// one. All other packages, including those of `catalog` and `origin`, are free of cycles.
+  private static final List<String> PACKAGE_CYCLES =
+      List.of(
+          "cli cli.command cli.connection cli.demo cli.mount cli.output",
+          "contract contract.catalog contract.origin",
+          "core core.bus core.diagnostics core.stream",
+          "driver driver.support",
+          "federation.lookup federation.maintenance federation.read federation.registry federation.write",
+          "heal.backfill heal.repair",
+          "io.kintsugi cluster config",
+          "journal journal.recovery journal.write",
+          "s3.authorization s3.http");
+
   private static final JavaClasses CODE =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -71,6 +87,56 @@ class ArchitectureTest {
         .should()
         .notDependOnEachOther()
         .check(CODE);
+  }
+
+  @Test
+  void packagesFormNoNewCycles() throws IOException {
+    var dependencies = packageDependencies();
+    var reachable = new HashMap<String, Set<String>>();
+    for (var name : dependencies.keySet()) {
+      reachable.put(name, reachableFrom(name, dependencies, new TreeSet<>()));
+    }
+    var cycles = new TreeSet<String>();
+    reachable.forEach((name, targets) -> {
+      var group =
+          targets.stream()
+              .filter(target -> reachable.getOrDefault(target, Set.of()).contains(name))
+              .toList();
+      if (group.size() > 1) {
+        cycles.add(String.join(" ", group).replace(BASE + ".", ""));
+      }
+    });
+    assertThat(cycles)
+        .as("Package cycles. Break a new one; update PACKAGE_CYCLES if one has shrunk")
+        .containsExactlyInAnyOrderElementsOf(PACKAGE_CYCLES);
+  }
+
+  /// Includes imports, because the compiler inlines constants such as SQL fragments.
+  private static Map<String, Set<String>> packageDependencies() throws IOException {
+    var dependencies = new HashMap<String, Set<String>>();
+    for (var type : CODE) {
+      var targets = dependencies.computeIfAbsent(type.getPackageName(), _ -> new HashSet<>());
+      type.getDirectDependenciesFromSelf()
+          .forEach(dependency -> targets.add(dependency.getTargetClass().getPackageName()));
+    }
+    var declaration =
+        Pattern.compile("(?m)^(?:package|import(?: static)?) ([a-z0-9.]+)(?:;|\\.[A-Z])");
+    for (var text : sources(Path.of("src/main/java"))) {
+      var names = declaration.matcher(text).results().map(match -> match.group(1)).toList();
+      dependencies.computeIfAbsent(names.getFirst(), _ -> new HashSet<>()).addAll(names);
+    }
+    dependencies.values().forEach(targets -> targets.retainAll(dependencies.keySet()));
+    return dependencies;
+  }
+
+  private static Set<String> reachableFrom(
+      String name, Map<String, Set<String>> dependencies, Set<String> visited) {
+    if (visited.add(name)) {
+      dependencies
+          .getOrDefault(name, Set.of())
+          .forEach(target -> reachableFrom(target, dependencies, visited));
+    }
+    return visited;
   }
 
   @Test
