@@ -8,6 +8,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -77,5 +78,23 @@ class DocumentationTest {
                 .map(option -> "`" + option.longestName() + "`")
                 .toList();
     assertThat(Files.readString(Path.of("docs/reference/configuration.md"))).contains(flags);
+  }
+
+  @Test
+  void upgradeChecklistListsExactlyTheUsersOfVertxInternals() throws IOException {
+    var internal = Pattern.compile("io\\.vertx\\.[a-z0-9.]*\\b(impl|internal)\\.");
+    var users = new ArrayList<String>();
+    try (var files = Files.walk(Path.of("src/main/java"))) {
+      for (var file : files.filter(Files::isRegularFile).toList()) {
+        if (internal.matcher(Files.readString(file)).find()) {
+          users.add(file.getFileName().toString().replace(".java", ""));
+        }
+      }
+    }
+    var adr = Path.of("docs/design/adr/0008-libraries.md");
+    var listed = Pattern.compile("(?m)^\\| `(\\w+)` \\|").matcher(Files.readString(adr)).results();
+    assertThat(listed.map(row -> row.group(1)))
+        .as("The classes that use Vert.x internals, as listed in %s", adr)
+        .containsExactlyInAnyOrderElementsOf(users);
   }
 }
