@@ -9,7 +9,11 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.SQLException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -75,5 +79,18 @@ class SnapshotRepositoryIT {
       assertThat(catalog.sql("SELECT count(*) FROM change")).isEqualTo(10);
       assertThat(catalog.sql("SELECT min(seq) FROM change")).isEqualTo(30_991);
     }
+  }
+
+  @Test
+  void schemaReferenceMarksExactlyTheTablesInSnapshots() throws IOException {
+    var page = Files.readString(Path.of("docs/reference/schema.md")).replace('\n', ' ');
+    var marked =
+        Stream.of(page.split(" ### ", -1))
+            .skip(1)
+            .filter(section -> section.contains("n journal snapshots."))
+            .map(section -> section.substring(0, section.indexOf(' ')));
+    assertThat(marked)
+        .as("The tables whose description ends with 'In journal snapshots.'")
+        .containsExactlyInAnyOrderElementsOf(SnapshotRepository.TABLES);
   }
 }
