@@ -109,11 +109,7 @@ final class AnalyticsProcess {
             request.sha256().equals(digest)
                 ? Future.succeededFuture(Principal.administrator("configured"))
                 : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.AUTH_ERROR,
-                        "Invalid or expired authentication token",
-                        "token_status",
-                        "invalid")));
+                    KintsugiException.of(FailureCode.AUTH_ERROR, "The token is not valid")));
     bus.handle(
         AccessContract.RECORD_AUDIT_ENTRY.local(),
         entry -> {

@@ -1,10 +1,13 @@
 package io.kintsugi.access;
 
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.ValidationErrors;
+import java.time.Instant;
 import java.util.Map;
 import java.util.regex.Pattern;
 
@@ -16,6 +19,7 @@ final class AccessValidator {
   private static final Pattern BUCKET_PREFIX = Pattern.compile("[a-z0-9][a-z0-9.-]{0,61}\\*");
   private static final Pattern CREDENTIAL_ID = Pattern.compile("[A-Za-z0-9-]{1,32}");
   private static final Pattern DESCRIPTION = Pattern.compile("[^\\p{Cc}\\p{Cs}]{0,200}");
+
   private static final int MAX_GRANTS = 1_000;
 
   private AccessValidator() {}
@@ -32,26 +36,39 @@ final class AccessValidator {
     }
   }
 
-  static void requireDescription(String description) {
-    if (!DESCRIPTION.matcher(description).matches()) {
-      throw invalid("description", "must be at most 200 characters, without control characters");
-    }
+  static void requireValid(CreateCredential request, Instant now) {
+    var errors = new ValidationErrors();
+
+    errors.check(
+        DESCRIPTION.matcher(request.description()).matches(),
+        "description",
+        "must be at most 200 characters, without control characters");
+    checkGrants(errors, request.grants());
+    var expires = request.expires();
+    errors.check(expires == null || expires.isAfter(now), "expires_in", "must end in the future");
+    errors.throwIfAny();
   }
 
   static void requireGrants(Map<String, GrantLevel> grants) {
-    if (grants.size() > MAX_GRANTS) {
-      throw invalid("grants", "must name at most " + MAX_GRANTS + " buckets");
-    }
-    for (var bucket : grants.keySet()) {
-      if (!bucket.equals(Principal.ALL_BUCKETS)
-          && !bucket.equals(Principal.BLOCK_STORE)
-          && !BUCKET_NAME.matcher(bucket).matches()
-          && !BUCKET_PREFIX.matcher(bucket).matches()) {
-        throw invalid(
-            "grants",
-            "must be bucket names, prefixes such as team-*, * or " + Principal.BLOCK_STORE);
-      }
-    }
+    var errors = new ValidationErrors();
+    checkGrants(errors, grants);
+    errors.throwIfAny();
+  }
+
+  private static void checkGrants(ValidationErrors errors, Map<String, GrantLevel> grants) {
+    errors.check(
+        grants.size() <= MAX_GRANTS, "grants", "must name at most " + MAX_GRANTS + " buckets");
+    errors.check(
+        grants.keySet().stream().allMatch(AccessValidator::isGrantTarget),
+        "grants",
+        "must be bucket names, prefixes such as team-*, * or " + Principal.BLOCK_STORE);
+  }
+
+  private static boolean isGrantTarget(String bucket) {
+    return bucket.equals(Principal.ALL_BUCKETS)
+        || bucket.equals(Principal.BLOCK_STORE)
+        || BUCKET_NAME.matcher(bucket).matches()
+        || BUCKET_PREFIX.matcher(bucket).matches();
   }
 
   static KintsugiException invalid(String field, String problem) {

@@ -39,13 +39,9 @@ final class CredentialIssuer {
   ///
   /// @param userPermissions the permissions of the credential's user
   IssuedCredential generate(CreateCredential request, List<Permission> userPermissions) {
-    AccessValidator.requireDescription(request.description());
-    AccessValidator.requireGrants(request.grants());
     var now = clock.instant();
+    AccessValidator.requireValid(request, now);
     var expires = request.expires();
-    if (expires != null && !expires.isAfter(now)) {
-      throw AccessValidator.invalid("expires_in", "must end in the future");
-    }
     boolean token = request.kind() == CredentialKind.TOKEN;
     var credential =
         new Credential(

@@ -155,7 +155,7 @@ final class PartitionRouter {
     int available = directory.replicas(partition).size();
     return KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            ("Failed to achieve consensus: partition %d needs %d workers and has %d. The batch may be"
+            ("Partition %d needs %d workers and has %d. The batch may be"
                     + " stored later; send it again with the same Idempotency-Key.")
                 .formatted(partition, required, available),
             FailureReason.RAFT)
@@ -163,8 +163,7 @@ final class PartitionRouter {
             Map.of(
                 "term", "" + known.map(ReplicaStatus::term).orElse(0L),
                 "required_nodes", "" + required,
-                "available_nodes", "" + available,
-                "retry_after", "5s"));
+                "available_nodes", "" + available));
   }
 
   /// A query for one metric reads one partition. A query for all metrics merges the totals and

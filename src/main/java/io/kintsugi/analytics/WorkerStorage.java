@@ -110,12 +110,18 @@ final class WorkerStorage {
   static KintsugiException diskFull(String workerId, long freeBytes) {
     return new KintsugiException(
         FailureCode.STORAGE_ERROR,
-        "Failed to write data: the disk of worker-" + workerId + " is full. Free some space on it.",
+        "Failed to write data",
         Map.of(
-            "storage_type", "duckdb",
-            "operation", "insert",
-            "reason", "disk_full",
-            "available_space", freeBytes / 1_000_000 + "MB"));
+            "storage_type",
+            "duckdb",
+            "operation",
+            "insert",
+            "reason",
+            "disk_full",
+            "available_space",
+            freeBytes / 1_000_000 + "MB",
+            "hint",
+            "The disk of worker-" + workerId + " is full. Free some space on it."));
   }
 
   /// Opens, checks and if necessary closes the replicas.

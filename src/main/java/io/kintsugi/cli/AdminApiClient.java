@@ -180,13 +180,10 @@ public final class AdminApiClient {
     }
   }
 
-  /// Lists several invalid fields on a line each.
+  /// Lists invalid fields on a line each.
   private static String describe(JsonNode error, String code) {
     var fields = error.path("details").path("fields");
-    if (fields.size() < 2) {
-      return error.path("message").asText() + " (" + code + ")";
-    }
-    var text = new StringBuilder("Invalid request parameters (" + code + ")");
+    var text = new StringBuilder(error.path("message").asText() + " (" + code + ")");
     for (var field : fields) {
       text.append(
           "\n  %s %s".formatted(field.path("field").asText(), field.path("error").asText()));

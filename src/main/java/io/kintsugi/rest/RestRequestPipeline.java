@@ -186,7 +186,7 @@ final class RestRequestPipeline {
     }
     RestRequest request;
     try {
-      request = new RestRequest(context, operation, route.bodyType());
+      request = new RestRequest(context, operation, route);
       accessControl.requireNotDenied(context, operation, request);
     } catch (KintsugiException failure) {
       failDispatch(context, route, ErrorResponse.of(failure));

@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.ScanTarget;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.ValidationErrors;
 import java.time.Duration;
 import java.time.Instant;
 
@@ -20,47 +21,56 @@ final class ScanRequestValidator {
   private ScanRequestValidator() {}
 
   static void validate(StartScan request, Instant now) {
+    var errors = new ValidationErrors();
     var strategy = request.strategy();
     var selection = request.selection();
     var since = selection.since();
     var rate = selection.sampleRate();
     var targets = selection.targets();
-    requireExactlyFor(ScanStrategy.INCREMENTAL, strategy, "since", since != null);
-    requireExactlyFor(ScanStrategy.SMART, strategy, "sample_rate", rate != null);
-    requireExactlyFor(ScanStrategy.TARGETED, strategy, "targets", !targets.isEmpty());
+    requireExactlyFor(errors, ScanStrategy.INCREMENTAL, strategy, "since", since != null);
+    requireExactlyFor(errors, ScanStrategy.SMART, strategy, "sample_rate", rate != null);
+    requireExactlyFor(errors, ScanStrategy.TARGETED, strategy, "targets", !targets.isEmpty());
     require(
+        errors,
         strategy == ScanStrategy.SMART || selection.favorUnscanned() == null,
         "favor_unscanned",
         "applies only to Smart scans");
     require(
+        errors,
         strategy == ScanStrategy.FULL
             || (request.buckets().isEmpty() && request.maxObjects() == null),
         "scope",
         "applies only to Full scans");
     require(
+        errors,
         since == null
             || (!since.isBefore(Instant.EPOCH) && !since.isAfter(now.plus(MAX_CLOCK_SKEW))),
         "since",
         "must be between 1970 and now, not " + since);
     require(
+        errors,
         rate == null || (rate > 0 && rate <= 1),
         "sample_rate",
         "must be above 0 and at most 1, not " + rate);
     require(
+        errors,
         targets.size() <= MAX_TARGETS,
         "targets",
         "must have at most " + MAX_TARGETS + " entries; use a prefix");
     for (int i = 0; i < targets.size(); i++) {
       var target = targets.get(i);
       require(
+          errors,
           target.object() == null || target.prefix() == null,
           targetField(i, "prefix"),
           "cannot be combined with object");
       require(
+          errors,
           target.object() != null || target.versionId() == null,
           targetField(i, "version_id"),
           "requires object");
     }
+    errors.throwIfAny();
   }
 
   static KintsugiException unknownBucket(int index, ScanTarget target) {
@@ -72,13 +82,20 @@ final class ScanRequestValidator {
   /// Rejects a target without objects, whose scan would misleadingly report no issues. An empty
   /// bucket is a valid target.
   static void requireMatch(int index, ScanTarget target, long objects) {
+    var errors = new ValidationErrors();
     var suffix = "matches no object in bucket " + target.bucket();
     require(
+        errors,
         objects > 0 || target.versionId() == null,
         targetField(index, "version_id"),
         "matches no version of " + target.object());
-    require(objects > 0 || target.object() == null, targetField(index, "object"), suffix);
-    require(objects > 0 || target.prefix() == null, targetField(index, "prefix"), suffix);
+    require(
+        errors,
+        objects > 0 || target.object() == null || target.versionId() != null,
+        targetField(index, "object"),
+        suffix);
+    require(errors, objects > 0 || target.prefix() == null, targetField(index, "prefix"), suffix);
+    errors.throwIfAny();
   }
 
   private static String targetField(int index, String name) {
@@ -86,15 +103,18 @@ final class ScanRequestValidator {
   }
 
   private static void requireExactlyFor(
-      ScanStrategy owner, ScanStrategy strategy, String field, boolean present) {
-    require(present || strategy != owner, field, "is required for " + owner + " scans");
-    require(!present || strategy == owner, field, "applies only to " + owner + " scans");
+      ValidationErrors errors,
+      ScanStrategy owner,
+      ScanStrategy strategy,
+      String field,
+      boolean present) {
+    require(errors, present || strategy != owner, field, "is required for " + owner + " scans");
+    require(errors, !present || strategy == owner, field, "applies only to " + owner + " scans");
   }
 
-  private static void require(boolean valid, String field, String message) {
-    if (!valid) {
-      throw invalid(field, message);
-    }
+  private static void require(
+      ValidationErrors errors, boolean valid, String field, String message) {
+    errors.check(valid, "strategy." + field, message);
   }
 
   private static KintsugiException invalid(String field, String message) {

@@ -529,7 +529,7 @@ class KintsugiCliTest {
   void printsEveryInvalidField() throws Exception {
     var error =
         """
-        {"code": "VALIDATION_ERROR", "message": "a is bad", "details": {"fields": [
+        {"code": "VALIDATION_ERROR", "message": "Invalid", "details": {"fields": [
           {"field": "a", "error": "is bad"}, {"field": "b", "error": "is missing"}]}}
         """;
     assertThat(runWithResponse(400, error, "pool").err()).contains("a is bad", "b is missing");

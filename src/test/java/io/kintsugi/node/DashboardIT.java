@@ -70,7 +70,7 @@ class DashboardIT {
     browser = new HeadlessBrowser(Files.createDirectory(temp.resolve("downloads")));
     browser.driver().get(node.httpUrl());
     browser.type("[name=token]", "wrong", Keys.ENTER);
-    browser.awaitText("[role=alert]", "not valid");
+    browser.awaitText("[role=alert]", "Invalid or expired");
     browser.type("[name=token]", browserToken.getString("token"), Keys.ENTER);
     browser.awaitText("#connection", "Live");
     browser.driver().executeScript("window.intact = true");

@@ -92,6 +92,27 @@ class RestAccessControlTest extends RestFixture {
   }
 
   @Test
+  void onlyTheHolderOfAnExpiredTokenLearnsItsExpiry() {
+    var expires = Instant.parse("2024-01-20T00:00:00.123Z");
+    tokens.put(
+        Digests.sha256Hex("expired"),
+        new Principal("ann", "id-of-expired", List.of(Permission.ADMIN), Map.of(), expires));
+
+    var expired = client.call("GET", "/admin/scan", null, "Authorization", "Bearer expired").json();
+    assertThat(expired.getString("message")).isEqualTo("Invalid or expired authentication token");
+    assertThat(expired.getJsonObject("details"))
+        .isEqualTo(JsonObject.of("token_status", "expired", "expires_at", "2024-01-20T00:00:00Z"));
+
+    for (var guess : List.of("expire", "id-of-expired", Digests.sha256Hex("expired"))) {
+      var error =
+          client.call("GET", "/admin/scan", null, "Authorization", "Bearer " + guess).json();
+      assertThat(error.getString("message")).isEqualTo(expired.getString("message"));
+      assertThat(error.getJsonObject("details"))
+          .isEqualTo(JsonObject.of("token_status", "invalid"));
+    }
+  }
+
+  @Test
   void rateLimitIsPerTokenAndSharedByAllInstances() {
     var busy = header("busy", Permission.ADMIN);
     for (int i = 0; i < LIMIT; i++) {

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /// Tests the codes and messages of REST errors (F4).
@@ -106,21 +107,21 @@ class RestErrorsTest extends RestFixture {
             "{\"strategy\":{\"type\":\"Sideways\"}}",
             400,
             "INVALID_REQUEST",
-            "Sideways"),
+            "strategy.type must be one of"),
         bad(
             "POST",
             "/admin/heal/request",
             "{\"bucket\":\"b-1\",\"object\":\"o\",\"mode\":\"Sometime\"}",
             400,
             "INVALID_REQUEST",
-            "Sometime"),
+            "mode must be one of"),
         bad(
             "PUT",
             "/admin/policy/scan",
             "{\"default_scan_mode\":\"Slow\"}",
             400,
             "INVALID_REQUEST",
-            "Slow"),
+            "default_scan_mode must be one of"),
         bad("POST", scan, "{\"strategy\":{}}", 400, "INVALID_REQUEST", "strategy.type is missing"),
         bad(
             "POST",
@@ -128,7 +129,7 @@ class RestErrorsTest extends RestFixture {
             "{\"strategy\":{\"type\":\"Half\"}}",
             400,
             "INVALID_REQUEST",
-            "Full, Incremental, Smart, Targeted, not 'Half'"),
+            "Full, Incremental, Smart, Targeted"),
         bad(
             "POST",
             scan,
@@ -156,7 +157,7 @@ class RestErrorsTest extends RestFixture {
             "{\"object\":\"o\",\"max_retries\":-1}",
             400,
             "VALIDATION_ERROR",
-            "bucket is missing"),
+            "{\"field\":\"bucket\",\"error\":\"is missing\"}"),
         bad(
             "PUT",
             "/admin/policy/heal",
@@ -228,7 +229,8 @@ class RestErrorsTest extends RestFixture {
     }
     var response = client.call(method, path, body);
     assertError(response, status, code);
-    assertThat(response.json().getString("message")).contains(expected);
+    var error = response.json();
+    assertThat(error.getString("message") + error.getJsonObject("details")).contains(expected);
   }
 
   @Test
@@ -246,6 +248,77 @@ class RestErrorsTest extends RestFixture {
     var fields = error.getJsonObject("details").getJsonArray("fields");
     assertThat(fields.stream().map(f -> ((JsonObject) f).getString("field")))
         .containsExactly("bucket", "max_retries", "object", "priority");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          GET /aggregate?metric=a&from=x&window=2h&rolling=true&tags=x | | from tags window
+          GET /aggregate?from=2999-01-01T00:00:00Z&to=x&agg=p50,x&order_by=p50 | | agg[1] metric to
+          GET /admin/scan?limit=1&limit=2&status=x | | limit status
+          GET /metrics/system?period=0s&format=xml | | format period
+          GET /api/v1/monitoring/series?labels=x | | labels metric
+          POST /compute | {'time_window':{'from':'x'},'aggregations':1} | aggregations time_window.from
+          POST /metrics | {'key':'a b','value':'x','timestamp':'x'} | key timestamp value
+          POST /metrics | {'metrics':[1,{'key':'a'}]} | metrics[0] metrics[1].value
+          POST /admin/heal/request?x=1 | {'bucket':'LONG','priority':'x'} | bucket object priority x
+          POST /admin/scan/start | {'strategy':{'type':'Full','since':'x'},'priority':1} | priority strategy.since
+          POST /admin/scan/start | {'strategy':7,'priority':1} | priority strategy
+          POST /api/v1/tokens | {'expires_in':'99999999d','user':1} | expires_in user
+          POST /api/v1/origins | {'id':'a','capacity':'9999999PB','priority':'x'} | capacity origin_type priority
+          POST /api/v1/origins/a/health | {'state':'healthy','for':'x','x':1} | for x
+          PUT /admin/policy/retention | {'rules':[1,{'id':'a','expire_at':'x'}]} | rules[0] rules[1].expire_at rules[1].prefix
+          """)
+  void listsSchemaAndReaderErrorsTogether(String request, @Nullable String body, String expected) {
+    var parts = request.split(" ", 2);
+    var json = body == null ? null : body.replace('\'', '"').replace("LONG", "x".repeat(3_000));
+
+    var error = client.call(parts[0], parts[1], json).json();
+
+    assertThat(error.getString("code")).isEqualTo("VALIDATION_ERROR");
+    assertThat(error.getJsonObject("details").getJsonArray("fields"))
+        .as("%s", error)
+        .map(field -> ((JsonObject) field).getString("field"))
+        .containsExactly(expected.split(" ", -1));
+  }
+
+  @Test
+  @DisplayName("E7: validation errors have the specified bodies")
+  void validationErrorsHaveTheSpecifiedBodies() {
+    assertThat(withoutEnvelope(client.get("/aggregate?metric=a&from=yesterday&window=2h").json()))
+        .isEqualTo(
+            new JsonObject(
+                """
+                {"error": true, "code": "VALIDATION_ERROR", "message": "Invalid request parameters",
+                 "details": {"fields": [{"field": "from", "error": "must be a valid ISO 8601 timestamp"},
+                                        {"field": "window", "error": "must be one of: 1m, 5m, 1h, 1d"}]}}
+                """));
+    assertThat(
+            withoutEnvelope(
+                client.call("POST", "/metrics", "{\"key\":\"a b\",\"value\":1}").json()))
+        .isEqualTo(
+            new JsonObject(
+                """
+                {"error": true, "code": "INVALID_REQUEST", "message": "Invalid metric key format",
+                 "details": {"field": "key", "constraint": "must match pattern ^[a-zA-Z0-9_.-]+$"}}
+                """));
+    assertThat(
+            client
+                .call("PATCH", "/api/v1/pool", "{\"replication_factor\":0}")
+                .json()
+                .getJsonObject("details"))
+        .isEqualTo(
+            JsonObject.of(
+                "field", "replication_factor", "constraint", "must be at least 1, not 0"));
+  }
+
+  private static JsonObject withoutEnvelope(JsonObject error) {
+    error.remove("success");
+    error.remove("timestamp");
+    return error;
   }
 
   @Test

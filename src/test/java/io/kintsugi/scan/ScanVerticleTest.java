@@ -546,7 +546,10 @@ class ScanVerticleTest {
             failure -> {
               assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
               assertThat(failure.text()).contains("strategy").contains(strategy.toString());
-              assertThat(failure.detail("field")).startsWith("strategy.");
+              assertThat(failure.details().keySet())
+                  .singleElement()
+                  .asString()
+                  .startsWith("strategy.");
             });
   }
 

@@ -3,9 +3,8 @@ package io.kintsugi.origin.config;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
 import io.kintsugi.contract.origin.PoolConfig;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.ValidationErrors;
 import java.util.Collection;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -33,27 +32,25 @@ public final class PoolConstraints {
             Objects.requireNonNullElse(change.minHealthyBackends(), current.minHealthyBackends())));
   }
 
-  /// Returns the configuration, or fails with INVALID_REQUEST.
+  /// Returns the configuration, or fails with INVALID_REQUEST or VALIDATION_ERROR.
   public static PoolConfig validate(PoolConfig config) {
-    requireCount("replication_factor", config.replicationFactor());
-    requireCount("min_healthy_backends", config.minHealthyBackends());
+    var errors = new ValidationErrors();
+    checkCount(errors, "replication_factor", config.replicationFactor());
+    checkCount(errors, "min_healthy_backends", config.minHealthyBackends());
     long millis = config.healthCheckIntervalMillis();
-    if (millis < MIN_INTERVAL_MILLIS || millis > MAX_INTERVAL_MILLIS) {
-      throw invalidField(
-          "health_check_interval", "health_check_interval must be from 100ms to 24h");
-    }
+    errors.check(
+        millis >= MIN_INTERVAL_MILLIS && millis <= MAX_INTERVAL_MILLIS,
+        "health_check_interval",
+        "must be from 100ms to 24h");
+    errors.throwIfAny();
     return config;
   }
 
-  private static void requireCount(String field, int count) {
-    if (count < 1 || count > MAX_ORIGINS) {
-      throw invalidField(field, field + " must be 1 to " + MAX_ORIGINS + ", not " + count);
-    }
-  }
-
-  private static KintsugiException invalidField(String field, String message) {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST, "Invalid pool configuration: " + message, "field", field);
+  private static void checkCount(ValidationErrors errors, String field, int count) {
+    errors.check(
+        count >= 1 && count <= MAX_ORIGINS,
+        field,
+        "must be 1 to " + MAX_ORIGINS + ", not " + count);
   }
 
   /// Returns why the pool rejects writes, or null if it accepts them.

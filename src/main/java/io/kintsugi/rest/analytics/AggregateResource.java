@@ -56,9 +56,9 @@ public final class AggregateResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/aggregate", this::aggregate),
+        RestRoute.get("/aggregate", this::aggregate).withReader(this::readAggregate),
         RestRoute.get("/analytics", this::average),
-        RestRoute.post("/compute", this::compute));
+        RestRoute.post("/compute", this::compute).withReader(this::readCompute));
   }
 
   private Future<RestResponse> aggregate(RestRequest httpRequest) {
@@ -74,7 +74,7 @@ public final class AggregateResource {
     var range = readRange(fields);
     var window = fields.text("window");
     boolean rolling = Boolean.TRUE.equals(fields.flag("rolling"));
-    if (rolling && window == null) {
+    if (rolling && !fields.has("window")) {
       fields.reject("rolling", "requires window");
     }
     long stepMillis = millis(rolling && window != null ? ROLLING_STEPS.get(window) : window);
@@ -132,6 +132,10 @@ public final class AggregateResource {
   private TimeRange readRange(JsonFieldReader fields) {
     long to = requireNonNullElse(readTime(fields, "to"), env.clock().millis() + 1);
     long from = requireNonNullElse(readTime(fields, "from"), to - DAY_MILLIS);
+    if (fields.isRejected("to")) {
+      // The range is unknown, so it must not cause errors of its own.
+      return new TimeRange(from, from + 1);
+    }
     if (from >= to) {
       fields.reject("from", "must be before to");
     }
@@ -143,7 +147,7 @@ public final class AggregateResource {
     // In a query string, the unescaped plus sign of an offset arrives as a space.
     var millis = text == null ? null : SampleParser.parseTime(text.replace(' ', '+'));
     if (text != null && millis == null) {
-      fields.reject(name, SampleParser.TIMESTAMP_HINT);
+      fields.reject(name, SampleParser.timestampHint(text.replace(' ', '+')));
     }
     return millis;
   }
@@ -176,7 +180,8 @@ public final class AggregateResource {
         functions.stream()
             .filter(one -> field.equals("value") || one.label().equals(field))
             .findFirst();
-    if (function.isEmpty() && !groupBy.contains(field)) {
+    boolean choicesKnown = !fields.isRejected("agg") && !fields.isRejected("group_by");
+    if (choicesKnown && function.isEmpty() && !groupBy.contains(field)) {
       fields.reject(
           "order_by", "must be value, a function of agg or a tag of group_by, with :asc or :desc");
     }

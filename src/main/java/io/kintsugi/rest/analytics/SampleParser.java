@@ -7,6 +7,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.proto.AnalyticsProto.InsertRequest;
 import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
 import io.kintsugi.rest.json.JsonBodyParser;
@@ -24,9 +25,9 @@ import java.util.regex.Pattern;
 import org.apache.commons.compress.compressors.snappy.SnappyCompressorInputStream;
 import org.jspecify.annotations.Nullable;
 
-/// Parses and validates the bodies that carry samples. Every method throws INVALID_REQUEST for the
-/// first invalid field. The JSON schema validator is not used, because it is too slow for batches
-/// and the same rules apply to Protobuf.
+/// Parses and validates the bodies that carry samples. Every method throws INVALID_REQUEST for one
+/// invalid field and VALIDATION_ERROR for several. The JSON schema validator is not used, because
+/// it is too slow for batches and the same rules apply to Protobuf. An instance parses one body.
 final class SampleParser {
   static final Pattern KEY = Pattern.compile("^[a-zA-Z0-9_.-]+$");
   private static final int MAX_SAMPLES = 10_000;
@@ -40,9 +41,11 @@ final class SampleParser {
   private static final double MAX_MAGNITUDE = 1e200;
 
   static final long END_OF_TIME_MILLIS = Instant.parse("9999-12-31T00:00:00Z").toEpochMilli();
-  static final String TIMESTAMP_HINT = "must be a valid ISO 8601 timestamp, from 1970 on";
+  private static final String KEY_CONSTRAINT = "must match pattern " + KEY;
+  private static final String YEAR_CONSTRAINT = "must be in the years 1970 to 9999";
 
   private final long nowMillis;
+  private final ValidationErrors errors = new ValidationErrors();
 
   /// The tags that have been validated, so that the samples of a series share one map.
   private final Map<Map<?, ?>, Map<String, String>> validTags = new HashMap<>();
@@ -55,7 +58,7 @@ final class SampleParser {
   List<Sample> parseMetrics(Buffer body) {
     var json = JsonBodyParser.parse(body).getMap();
     if (!json.containsKey("metrics")) {
-      return List.of(sample(json, "", "key", "tags"));
+      return requireValid(List.of(sample(json, "", "key", "tags")));
     }
     requireOnly(json, "", List.of("metrics"));
     if (!(json.get("metrics") instanceof List<?> batch)
@@ -64,18 +67,20 @@ final class SampleParser {
       throw invalid("metrics", "must be a list of 1 to " + MAX_SAMPLES + " samples");
     }
     var samples = new ArrayList<Sample>();
-    for (var entry : batch) {
-      var path = "metrics[" + samples.size() + "]";
-      if (!(entry instanceof Map<?, ?> fields)) {
-        throw invalid(path, "must be an object");
+    for (int i = 0; i < batch.size(); i++) {
+      var path = "metrics[" + i + "]";
+      if (batch.get(i) instanceof Map<?, ?> fields) {
+        samples.add(sample(fields, path + ".", "key", "tags"));
+      } else {
+        errors.add(path, "must be an object");
       }
-      samples.add(sample(fields, path + ".", "key", "tags"));
     }
-    return samples;
+    return requireValid(samples);
   }
 
   List<Sample> parseInsert(Buffer body) {
-    return List.of(sample(JsonBodyParser.parse(body).getMap(), "", "partition_key", "metadata"));
+    return requireValid(
+        List.of(sample(JsonBodyParser.parse(body).getMap(), "", "partition_key", "metadata")));
   }
 
   List<Sample> parseProtobufInsert(Buffer body) {
@@ -85,12 +90,13 @@ final class SampleParser {
     } catch (InvalidProtocolBufferException _) {
       throw invalid("body", "must be a complete InsertRequest message");
     }
-    return List.of(
-        new Sample(
-            key("partition_key", request.getPartitionKey()),
-            value("value", request.hasValue() ? request.getValue() : null),
-            request.hasTimestampMillis() ? time(request.getTimestampMillis()) : nowMillis,
-            tags("metadata", request.getMetadataMap())));
+    return requireValid(
+        List.of(
+            new Sample(
+                key("partition_key", request.getPartitionKey()),
+                value("value", request.hasValue() ? request.getValue() : null),
+                request.hasTimestampMillis() ? time(request.getTimestampMillis()) : nowMillis,
+                tags("metadata", request.getMetadataMap()))));
   }
 
   /// Parses Prometheus remote write 1.0. It skips values that are not finite, which Prometheus
@@ -123,7 +129,24 @@ final class SampleParser {
     if (samples.size() > MAX_SAMPLES) {
       throw invalid("body", "must have at most " + MAX_SAMPLES + " samples");
     }
-    return samples;
+    return requireValid(samples);
+  }
+
+  /// The methods below record an error and return a placeholder, which this check keeps from being
+  /// used.
+  private List<Sample> requireValid(List<Sample> samples) {
+    if (errors.isEmpty()) {
+      return samples;
+    }
+    var failure = errors.toFailure(false);
+    var first = failure.details().entrySet().iterator().next();
+    if (errors.size() == 1 && first.getValue().equals(KEY_CONSTRAINT)) {
+      throw new KintsugiException(
+          FailureCode.INVALID_REQUEST,
+          "Invalid metric key format",
+          Map.of("field", first.getKey(), "constraint", KEY_CONSTRAINT));
+    }
+    throw failure;
   }
 
   private Sample sample(Map<?, ?> fields, String path, String keyField, String tagsField) {
@@ -131,7 +154,8 @@ final class SampleParser {
     var timestamp = fields.get("timestamp");
     var millis = timestamp == null ? Long.valueOf(nowMillis) : parseTime(timestamp.toString());
     if (millis == null) {
-      throw invalid(path + "timestamp", TIMESTAMP_HINT);
+      errors.add(path + "timestamp", timestampHint(String.valueOf(timestamp)));
+      millis = nowMillis;
     }
     return new Sample(
         key(path + keyField, fields.get(keyField)),
@@ -140,39 +164,49 @@ final class SampleParser {
         tags(path + tagsField, fields.get(tagsField)));
   }
 
-  private static void requireOnly(Map<?, ?> fields, String path, List<String> known) {
+  private void requireOnly(Map<?, ?> fields, String path, List<String> known) {
     for (var name : fields.keySet()) {
       if (!known.contains(name)) {
-        throw invalid(path + JsonBodyParser.quote(name), "is unknown; expected " + known);
+        errors.add(path + JsonBodyParser.quote(name), "is unknown; expected " + known);
       }
     }
   }
 
-  private static String key(String field, @Nullable Object value) {
+  private String key(String field, @Nullable Object value) {
     if (!(value instanceof String key) || !KEY.matcher(key).matches()) {
-      throw invalid(field, "must match pattern " + KEY);
+      errors.add(field, KEY_CONSTRAINT);
+      return "";
     }
     if (key.length() > MAX_KEY_LENGTH) {
-      throw invalid(field, "must have at most " + MAX_KEY_LENGTH + " characters");
+      errors.add(field, "must have at most " + MAX_KEY_LENGTH + " characters");
     }
     if (key.startsWith(AnalyticsContract.SYSTEM_PREFIX)) {
-      throw invalid(field, "must not start with " + AnalyticsContract.SYSTEM_PREFIX);
+      errors.add(field, "must not start with " + AnalyticsContract.SYSTEM_PREFIX);
     }
     return key;
   }
 
-  private static double value(String field, @Nullable Object value) {
+  private double value(String field, @Nullable Object value) {
     if (value instanceof Number number && Math.abs(number.doubleValue()) <= MAX_MAGNITUDE) {
       return number.doubleValue();
     }
-    throw invalid(field, "must be a number from -1e200 to 1e200");
+    errors.add(field, "must be a number from -1e200 to 1e200");
+    return 0;
   }
 
-  private static long time(long millis) {
-    if (millis < 0 || millis >= END_OF_TIME_MILLIS) {
-      throw invalid("timestamp_millis", "must be in the years 1970 to 9999");
-    }
+  private long time(long millis) {
+    errors.check(millis >= 0 && millis < END_OF_TIME_MILLIS, "timestamp_millis", YEAR_CONSTRAINT);
     return millis;
+  }
+
+  /// Explains why [#parseTime] rejects the text.
+  static String timestampHint(String text) {
+    try {
+      var _ = OffsetDateTime.parse(text);
+      return YEAR_CONSTRAINT;
+    } catch (DateTimeException _) {
+      return "must be a valid ISO 8601 timestamp";
+    }
   }
 
   /// Returns null unless the text is a time with an offset, in the years 1970 to 9999.
@@ -190,22 +224,25 @@ final class SampleParser {
       return Map.of();
     }
     if (!(value instanceof Map<?, ?> tags) || tags.size() > MAX_TAGS) {
-      throw invalid(field, "must be an object with at most " + MAX_TAGS + " tags");
+      errors.add(field, "must be an object with at most " + MAX_TAGS + " tags");
+      return Map.of();
     }
-    return validTags.computeIfAbsent(tags, _ -> validate(field, tags));
+    return !errors.isEmpty()
+        ? validate(field, tags)
+        : validTags.computeIfAbsent(tags, _ -> validate(field, tags));
   }
 
-  private static Map<String, String> validate(String field, Map<?, ?> tags) {
+  private Map<String, String> validate(String field, Map<?, ?> tags) {
     var valid = new HashMap<String, String>();
     tags.forEach((key, value) -> {
       var name = String.valueOf(key);
       if (!isTagName(name) || name.equals(AnalyticsContract.KEY_LABEL)) {
-        throw invalid(field, "must have names that match pattern " + KEY + ", except __name__");
+        errors.add(field, "must have names that match pattern " + KEY + ", except __name__");
+      } else if (value instanceof String text && isTagValue(text)) {
+        valid.put(name, text);
+      } else {
+        errors.add(field + "." + name, "must be text of at most 256 printable characters");
       }
-      if (!(value instanceof String text) || !isTagValue(text)) {
-        throw invalid(field + "." + name, "must be text of at most 256 printable characters");
-      }
-      valid.put(name, text);
     });
     return Map.copyOf(valid);
   }

@@ -137,7 +137,7 @@ final class GrpcCallDispatcher {
             access
                 .authorize(callerOf(call, principal, ""), operation)
                 .compose(_ -> message)
-                .map(received -> toRequest(received, operation, principal)))
+                .map(received -> toRequest(received, operation, route, principal)))
         .compose(request ->
             method.getName().equals(WATCH_SCAN)
                 ? watchScan(call, operation, request.taskId())
@@ -215,7 +215,7 @@ final class GrpcCallDispatcher {
   }
 
   private static RestRequest toRequest(
-      Message message, ApiOperation operation, Principal principal) {
+      Message message, ApiOperation operation, RestRoute route, Principal principal) {
     var fields = ProtoJsonMapper.toJson(message);
     var parameter = pathParameter(operation);
     var path =
@@ -235,7 +235,7 @@ final class GrpcCallDispatcher {
       }
       fields.clear();
     }
-    return new RestRequest(operation, principal, path, query, fields);
+    return new RestRequest(operation, route, principal, path, query, fields);
   }
 
   private static JsonObject toJson(RestResponse response) {

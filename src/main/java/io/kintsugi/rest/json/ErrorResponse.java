@@ -21,6 +21,7 @@ public record ErrorResponse(
   private static final Pattern BUS_ADDRESS =
       Pattern.compile("\\b\\w+\\.call\\.[a-z-]+\\.v\\d+(@[\\w.-]+)?");
   private static final int PRECONDITION_FAILED = 412;
+  private static final int RAFT_RETRY_SECONDS = 5;
   private static final Map<String, String> RETRY_SOON = Map.of("Retry-After", "1");
 
   public ErrorResponse {
@@ -109,14 +110,19 @@ public record ErrorResponse(
     if (!failure.is(FailureReason.RAFT)) {
       return retryable(RestErrorCode.UNAVAILABLE, failure, publicMessage(failure));
     }
-    var response = retryable(RestErrorCode.RAFT_ERROR, failure, publicMessage(failure));
+    var response = retryable(RestErrorCode.RAFT_ERROR, failure, "Failed to achieve consensus");
+    response
+        .details()
+        .put("retry_after", RAFT_RETRY_SECONDS + "s")
+        .put("hint", publicMessage(failure))
+        .remove(FailureReason.DETAIL_NAME);
     for (var name : List.of("term", "required_nodes", "available_nodes")) {
       var number = failure.detail(name);
       if (number != null) {
         response.details().put(name, Long.parseLong(number));
       }
     }
-    return response;
+    return response.withHeader("Retry-After", Integer.toString(RAFT_RETRY_SECONDS));
   }
 
   /// Redacts bus addresses, which a message may quote from the failures that caused it.
@@ -132,33 +138,40 @@ public record ErrorResponse(
     return details;
   }
 
-  /// Formats a single invalid field as `{field, error}`, and passes other details through.
+  /// Formats a single invalid field as `{field, constraint}`, and passes other details through.
   private static JsonObject singleFieldDetails(KintsugiException failure) {
+    var text = failure.text();
     if (failure.details().size() == 1) {
       var only = failure.details().entrySet().iterator().next();
-      if (failure.text().equals(only.getKey() + " " + only.getValue())) {
-        return field(only.getKey(), only.getValue());
+      if (text.equals(only.getKey() + " " + only.getValue())) {
+        return JsonObject.of("field", only.getKey(), "constraint", only.getValue());
       }
     }
-    return detailsOf(failure);
+    var details = detailsOf(failure);
+    var field = failure.detail("field");
+    if (field != null && !details.containsKey("constraint")) {
+      details.put(
+          "constraint", text.startsWith(field + " ") ? text.substring(field.length() + 1) : text);
+    }
+    return details;
   }
 
   private static JsonObject fieldListDetails(KintsugiException failure) {
     var fields = new JsonArray();
-    new TreeMap<>(failure.details()).forEach((name, error) -> fields.add(field(name, error)));
+    new TreeMap<>(failure.details())
+        .forEach((name, error) -> fields.add(JsonObject.of("field", name, "error", error)));
     return new JsonObject().put("fields", fields);
   }
 
-  private static JsonObject field(String name, String error) {
-    return new JsonObject().put("field", name).put("error", error);
-  }
-
+  /// The message of a VALIDATION_ERROR only repeats its fields, so the body has a fixed one.
   public JsonObject toJson(Instant now) {
     return new JsonObject()
         .put("success", false)
         .put("error", true)
         .put("code", code.name())
-        .put("message", message)
+        .put(
+            "message",
+            code == RestErrorCode.VALIDATION_ERROR ? "Invalid request parameters" : message)
         .put("details", details)
         .put("timestamp", ResponseEnvelope.time(now));
   }

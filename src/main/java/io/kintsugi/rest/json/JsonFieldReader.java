@@ -2,6 +2,7 @@ package io.kintsugi.rest.json;
 
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.web.DurationFormat;
 import io.kintsugi.web.SizeFormat;
 import io.vertx.core.json.JsonArray;
@@ -15,14 +16,19 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Converts the fields of a request that has passed schema validation to Java types.
+/// Converts the fields of a request to Java types, after schema validation.
 ///
-/// Accessors return null for an absent field. The reader collects the errors that a schema cannot
-/// express: values that overflow their Java type, and rules that span several fields.
+/// Accessors return null for a field that is absent or was rejected. The reader adds the errors
+/// that a schema cannot express: values that overflow their Java type, and rules that span several
+/// fields.
 public final class JsonFieldReader {
   private final JsonObject json;
   private final String path;
   private final ValidationErrors errors;
+
+  public JsonFieldReader(JsonObject json, ValidationErrors errors) {
+    this(json, "", errors);
+  }
 
   private JsonFieldReader(JsonObject json, String path, ValidationErrors errors) {
     this.json = json;
@@ -35,7 +41,7 @@ public final class JsonFieldReader {
       JsonObject body, Function<JsonFieldReader, T> reader) throws KintsugiException {
     var errors = new ValidationErrors();
     var result = reader.apply(new JsonFieldReader(body, "", errors));
-    errors.throwIfBodyInvalid();
+    errors.throwIfAny();
     return result;
   }
 
@@ -44,7 +50,9 @@ public final class JsonFieldReader {
       JsonObject query, Function<JsonFieldReader, T> reader) throws KintsugiException {
     var errors = new ValidationErrors();
     var result = reader.apply(new JsonFieldReader(query, "", errors));
-    errors.throwIfQueryInvalid();
+    if (!errors.isEmpty()) {
+      throw errors.toFailure(true);
+    }
     return result;
   }
 
@@ -52,13 +60,18 @@ public final class JsonFieldReader {
     errors.add(path + name, message);
   }
 
+  /// Returns whether the field is present, even if it is invalid.
   public boolean has(String name) {
     return json.getValue(name) != null;
   }
 
+  public boolean isRejected(String name) {
+    return !errors.isEmpty() && errors.containsAnyPartOf(path + name);
+  }
+
   /// Reads a string, number or boolean as a string.
   public @Nullable String text(String name) {
-    return json.getString(name);
+    return isRejected(name) ? null : json.getString(name);
   }
 
   /// Reads a field that is required or has a default.
@@ -95,7 +108,7 @@ public final class JsonFieldReader {
   }
 
   private <T> @Nullable T wholeNumber(String name, Function<BigDecimal, T> narrow) {
-    var number = json.getNumber(name);
+    var number = isRejected(name) ? null : json.getNumber(name);
     try {
       return number == null ? null : narrow.apply(new BigDecimal(number.toString()));
     } catch (ArithmeticException _) {
@@ -105,7 +118,7 @@ public final class JsonFieldReader {
   }
 
   public @Nullable Double number(String name) {
-    var number = json.getDouble(name);
+    var number = isRejected(name) ? null : json.getDouble(name);
     if (number != null && number.isInfinite()) {
       reject(name, "is out of range");
       return null;
@@ -114,7 +127,7 @@ public final class JsonFieldReader {
   }
 
   public @Nullable Boolean flag(String name) {
-    return json.getBoolean(name);
+    return isRejected(name) ? null : json.getBoolean(name);
   }
 
   /// Reads a number of bytes, or a size with a unit such as `500GB`.
@@ -151,29 +164,32 @@ public final class JsonFieldReader {
   }
 
   public @Nullable List<String> texts(String name) {
-    var array = json.getJsonArray(name);
+    var array = isRejected(name) ? null : json.getJsonArray(name);
     return array == null ? null : array.stream().map(String.class::cast).toList();
   }
 
   public @Nullable JsonFieldReader object(String name) {
-    var object = json.getJsonObject(name);
+    var object = errors.contains(path + name) ? null : json.getJsonObject(name);
     return object == null ? null : new JsonFieldReader(object, path + name + ".", errors);
   }
 
   /// Reads an array of objects. Returns an empty list if the field is absent.
   public List<JsonFieldReader> objects(String name) {
-    var array = json.getJsonArray(name, new JsonArray());
+    var array =
+        errors.contains(path + name) ? new JsonArray() : json.getJsonArray(name, new JsonArray());
     var objects = new ArrayList<JsonFieldReader>();
     for (int i = 0; i < array.size(); i++) {
-      objects.add(
-          new JsonFieldReader(array.getJsonObject(i), path + name + "[" + i + "].", errors));
+      var element = path + name + "[" + i + "]";
+      if (!errors.contains(element)) {
+        objects.add(new JsonFieldReader(array.getJsonObject(i), element + ".", errors));
+      }
     }
     return objects;
   }
 
   /// Reads an object whose values are strings, sorted by name.
   public @Nullable Map<String, String> textMap(String name) {
-    var object = json.getJsonObject(name);
+    var object = isRejected(name) ? null : json.getJsonObject(name);
     if (object == null) {
       return null;
     }

@@ -1,7 +1,6 @@
 package io.kintsugi.rest.openapi;
 
-import io.kintsugi.core.KintsugiException;
-import io.kintsugi.rest.json.ValidationErrors;
+import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -92,20 +91,17 @@ public final class ApiOperation {
     return permission.equals(PUBLIC);
   }
 
-  /// Returns the normalized path parameters. Throws INVALID_REQUEST or VALIDATION_ERROR.
-  public JsonObject validatePath(Map<String, String> parameters) throws KintsugiException {
+  /// Returns the normalized path parameters.
+  public JsonObject validatePath(Map<String, String> parameters, ValidationErrors errors) {
     var values = new JsonObject();
     parameters.forEach((name, text) -> values.put(name, convert(path.property(name), text)));
-    var errors = new ValidationErrors();
     path.validate(values, errors);
-    errors.throwIfBodyInvalid();
     return values;
   }
 
   /// Converts query parameters to their declared types and applies defaults. An empty value counts
-  /// as absent. Throws VALIDATION_ERROR.
-  public JsonObject validateQuery(MultiMap parameters) throws KintsugiException {
-    var errors = new ValidationErrors();
+  /// as absent.
+  public JsonObject validateQuery(MultiMap parameters, ValidationErrors errors) {
     var values = new JsonObject();
     for (var name : parameters.names()) {
       var texts = parameters.getAll(name);
@@ -120,16 +116,13 @@ public final class ApiOperation {
       values.put(name, texts.getFirst().isEmpty() ? null : convert(schema, texts.getFirst()));
     }
     query.validate(values, errors);
-    errors.throwIfQueryInvalid();
+
     return query.withDefaults(values);
   }
 
-  /// Normalizes the body in place and returns it. Throws INVALID_REQUEST for one invalid field and
-  /// VALIDATION_ERROR for several.
-  public JsonObject validateBody(JsonObject json) throws KintsugiException {
-    var errors = new ValidationErrors();
+  /// Normalizes the body in place and returns it.
+  public JsonObject validateBody(JsonObject json, ValidationErrors errors) {
     body.validate(json, errors);
-    errors.throwIfBodyInvalid();
     return json;
   }
 

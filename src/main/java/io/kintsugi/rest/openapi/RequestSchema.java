@@ -1,6 +1,6 @@
 package io.kintsugi.rest.openapi;
 
-import io.kintsugi.rest.json.ValidationErrors;
+import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.json.schema.JsonSchema;
@@ -36,14 +36,15 @@ final class RequestSchema {
     return child(child(schema, "properties"), name);
   }
 
-  /// Normalizes `value` in place and adds one error for each invalid field.
+  /// Normalizes `value` in place and adds one error for each invalid field. Values that exceed a
+  /// size limit are replaced with null, so that the other fields can still be validated.
   void validate(JsonObject value, ValidationErrors errors) {
-    normalize(schema, value, "", errors);
-    if (errors.isEmpty()) {
-      var result = validator.validate(value);
-      if (!result.getValid()) {
-        new SchemaErrorTranslator(schema, value, memberNoun).translate(result).forEach(errors::add);
-      }
+    if (normalizeObject(schema, value, "", errors) == null) {
+      return;
+    }
+    var result = validator.validate(value);
+    if (!result.getValid()) {
+      new SchemaErrorTranslator(schema, value, memberNoun).translate(result).forEach(errors::add);
     }
   }
 
@@ -66,11 +67,12 @@ final class RequestSchema {
     };
   }
 
-  private static String normalizeText(
+  private static @Nullable String normalizeText(
       JsonObject schema, String text, String field, ValidationErrors errors) {
     int maxLength = schema.getInteger("maxLength", DEFAULT_MAX_LENGTH);
     if (text.length() > maxLength) {
       errors.add(field, "must not be longer than " + maxLength + " characters");
+      return null;
     }
     var allowed = schema.getJsonArray("enum");
     if (allowed != null && !allowed.contains(text)) {
@@ -83,12 +85,12 @@ final class RequestSchema {
     return text;
   }
 
-  private static JsonArray normalizeArray(
+  private static @Nullable JsonArray normalizeArray(
       JsonObject schema, JsonArray array, String field, ValidationErrors errors) {
     int maxItems = schema.getInteger("maxItems", DEFAULT_MAX_ITEMS);
     if (array.size() > maxItems) {
       errors.add(field, "must not have more than " + maxItems + " entries");
-      return array;
+      return null;
     }
     var items = child(schema, "items");
     for (int i = 0; i < array.size(); i++) {
@@ -97,12 +99,12 @@ final class RequestSchema {
     return array;
   }
 
-  private static JsonObject normalizeObject(
+  private static @Nullable JsonObject normalizeObject(
       JsonObject schema, JsonObject object, String field, ValidationErrors errors) {
     if (object.size() > MAX_FIELDS) {
       errors.add(
           field.isEmpty() ? "body" : field, "must not have more than " + MAX_FIELDS + " fields");
-      return object;
+      return null;
     }
     var properties = child(schema, "properties");
     for (var name : List.copyOf(object.fieldNames())) {

@@ -103,7 +103,7 @@ final class SchemaErrorTranslator {
     return switch (keyword) {
       case "type" ->
           "must be " + typeNames(limit) + (secret ? "" : ", not " + JsonBodyParser.describe(value));
-      case "enum" -> "must be one of " + String.join(", ", texts(limit)) + actual;
+      case "enum" -> "must be one of: " + String.join(", ", texts(limit));
       case "const" -> "must be " + limit + actual;
       case "minimum", "maximum" -> "must be " + range(schema) + actual;
       case "exclusiveMinimum" -> "must be greater than " + limit + actual;

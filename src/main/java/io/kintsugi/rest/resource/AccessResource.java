@@ -58,7 +58,9 @@ public final class AccessResource {
     for (var kind : CredentialKind.values()) {
       var path = "/api/v1/" + collection(kind);
       routes.add(RestRoute.get(path, request -> list(kind, request)));
-      routes.add(RestRoute.post(path, request -> create(kind, request)));
+      routes.add(
+          RestRoute.post(path, request -> create(kind, request))
+              .withReader(body -> readExpiry(kind, body)));
       routes.add(RestRoute.delete(path + "/{id}", request -> remove(kind, request)));
       routes.add(RestRoute.put(path + "/{id}/grants", request -> setGrants(kind, request)));
     }

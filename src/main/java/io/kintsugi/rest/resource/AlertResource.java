@@ -54,7 +54,8 @@ public final class AlertResource {
         RestRoute.post(
             ALERTS + "/{id}/resolve", request -> act(AlertContract.RESOLVE_ALERT, request)),
         RestRoute.get(SILENCES, _ -> listSilences()),
-        RestRoute.post(SILENCES, this::createSilence),
+        RestRoute.post(SILENCES, this::createSilence)
+            .withReader(body -> readTime(body, "starts_at")),
         RestRoute.delete(SILENCES + "/{id}", this::deleteSilence));
   }
 

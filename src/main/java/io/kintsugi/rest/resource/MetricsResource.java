@@ -43,7 +43,7 @@ public final class MetricsResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/metrics/system", this::system),
+        RestRoute.get("/metrics/system", this::system).withReader(MetricsResource::readQuery),
         RestRoute.get("/api/v1/monitoring/metrics", _ -> snapshot()),
         RestRoute.get("/metrics/prometheus", _ -> prometheus()),
         RestRoute.get("/metrics", _ -> prometheus()));

@@ -47,14 +47,16 @@ final class OriginHealthResource {
         .map(health -> RestResponse.data(toJson(health)));
   }
 
-  private ForceHealth parseRequest(JsonFieldReader fields, String id) {
+  ForceHealth parseRequest(JsonFieldReader fields, String id) {
     var state = fields.requiredText("state");
     var until = fields.text("until");
     var forMillis = fields.durationMillis("for");
     boolean measured = MEASURED.equals(state);
     if (measured && (until != null || forMillis != null)) {
       fields.reject(until == null ? "for" : "until", "cannot be combined with 'measured'");
-    } else if (!measured && (until == null) == (forMillis == null)) {
+    } else if (!measured
+        && !fields.isRejected("state")
+        && fields.has("until") == fields.has("for")) {
       fields.reject("until", "exactly one of 'until' and 'for' is required");
     }
     if (measured) {

@@ -46,9 +46,11 @@ public final class OriginRegistryResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.post("/api/v1/origins", this::create),
+        RestRoute.post("/api/v1/origins", this::create)
+            .withReader(OriginRegistryResource::readCreate),
         RestRoute.get("/api/v1/origins/{id}", this::get),
-        RestRoute.patch("/api/v1/origins/{id}", this::update),
+        RestRoute.patch("/api/v1/origins/{id}", this::update)
+            .withReader(body -> readChange(body, false)),
         RestRoute.delete("/api/v1/origins/{id}", this::remove),
         RestRoute.get("/api/v1/origins/{id}/stats", this::stats),
         RestRoute.get("/api/v1/origins/{id}/drain", this::drainStatus),
@@ -88,29 +90,30 @@ public final class OriginRegistryResource {
   }
 
   private Future<RestResponse> create(RestRequest httpRequest) {
-    var request =
-        httpRequest.body(body -> {
-          var id = body.requiredText("id");
-          var kind = body.choice(body.has("kind") ? "kind" : "origin_type", OriginKind.class);
-          if (!body.has("kind") && !body.has("origin_type")) {
-            body.reject("origin_type", "is missing");
-          }
-          var change = readChange(body, true);
-          var defaults =
-              OriginDefinition.of(
-                  id,
-                  Objects.requireNonNullElse(kind, OriginKind.LOCAL),
-                  Objects.requireNonNullElse(change.settings(), Map.of()));
-          var role = body.choice("role", OriginRole.class);
-          return new CreateOrigin(
-              change.applyTo(defaults).role(role).build(),
-              Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
-              body.text("node"));
-        });
+    var request = httpRequest.body(OriginRegistryResource::readCreate);
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
         .map(view ->
             new RestResponse.Data(RestResponse.CREATED, PoolJsonMapper.toJson(view), Map.of()));
+  }
+
+  private static CreateOrigin readCreate(JsonFieldReader body) {
+    var id = body.requiredText("id");
+    var kind = body.choice(body.has("kind") ? "kind" : "origin_type", OriginKind.class);
+    if (!body.has("kind") && !body.has("origin_type")) {
+      body.reject("origin_type", "is missing");
+    }
+    var change = readChange(body, true);
+    var defaults =
+        OriginDefinition.of(
+            id,
+            Objects.requireNonNullElse(kind, OriginKind.LOCAL),
+            Objects.requireNonNullElse(change.settings(), Map.of()));
+    var role = body.choice("role", OriginRole.class);
+    return new CreateOrigin(
+        change.applyTo(defaults).role(role).build(),
+        Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
+        body.text("node"));
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {

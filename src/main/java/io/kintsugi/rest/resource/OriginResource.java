@@ -44,7 +44,8 @@ public final class OriginResource {
         RestRoute.get("/api/v1/origins", _ -> list()),
         RestRoute.post("/api/v1/origins/{id}/check", this::check),
         RestRoute.get("/api/v1/origins/{id}/health", health::get),
-        RestRoute.post("/api/v1/origins/{id}/health", health::setOverride),
+        RestRoute.post("/api/v1/origins/{id}/health", health::setOverride)
+            .withReader(body -> health.parseRequest(body, "")),
         RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
         RestRoute.post("/api/v1/origins/{id}/leave-safe-mode", this::leaveSafeMode),
         RestRoute.get("/api/v1/outages", _ -> listOutages()),

@@ -44,9 +44,10 @@ public final class PolicyResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/admin/policy/scan", _ -> get().map(p -> toResponse(p.scan()))),
-        RestRoute.put("/admin/policy/scan", this::putScan),
+        RestRoute.put("/admin/policy/scan", this::putScan).withReader(body -> readScan(body, null)),
         RestRoute.get("/admin/policy/heal", _ -> get().map(p -> toResponse(p.heal()))),
-        RestRoute.put("/admin/policy/heal", this::putHeal));
+        RestRoute.put("/admin/policy/heal", this::putHeal)
+            .withReader(body -> readHeal(body, null)));
   }
 
   private Future<Policies> get() {

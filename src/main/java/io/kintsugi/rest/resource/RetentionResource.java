@@ -47,11 +47,15 @@ public final class RetentionResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get(GLOBAL, _ -> get(null)),
-        RestRoute.put(GLOBAL, request -> put(request, null)),
-        RestRoute.post(GLOBAL + "/dry-run", request -> dryRun(request, null)),
+        RestRoute.put(GLOBAL, request -> put(request, null))
+            .withReader(RetentionResource::readRules),
+        RestRoute.post(GLOBAL + "/dry-run", request -> dryRun(request, null))
+            .withReader(RetentionResource::readRules),
         RestRoute.get(BUCKET, request -> get(request.bucket())),
-        RestRoute.put(BUCKET, request -> put(request, request.bucket())),
-        RestRoute.post(BUCKET + "/dry-run", request -> dryRun(request, request.bucket())),
+        RestRoute.put(BUCKET, request -> put(request, request.bucket()))
+            .withReader(RetentionResource::readRules),
+        RestRoute.post(BUCKET + "/dry-run", request -> dryRun(request, request.bucket()))
+            .withReader(RetentionResource::readRules),
         RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
         RestRoute.post(SWEEP, _ -> sweep(RetentionContract.START_SWEEP)),
         RestRoute.delete(SWEEP, _ -> sweep(RetentionContract.CANCEL_SWEEP)));
@@ -85,13 +89,15 @@ public final class RetentionResource {
         new ChangeRetentionPolicy(
             bucket,
             PolicyResource.version(body, ifMatch),
-            body.has("rules")
-                ? body.objects("rules").stream().map(RetentionResource::readRule).toList()
-                : null,
+            body.has("rules") ? readRules(body) : null,
             body.durationMillis("finished_tasks"),
             body.durationMillis("alerts"),
             body.durationMillis("audit"),
             body.durationMillis("metrics")));
+  }
+
+  private static List<RetentionRule> readRules(JsonFieldReader body) {
+    return body.objects("rules").stream().map(RetentionResource::readRule).toList();
   }
 
   private static RetentionRule readRule(JsonFieldReader rule) {

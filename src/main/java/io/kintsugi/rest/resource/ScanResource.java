@@ -49,7 +49,7 @@ public final class ScanResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.post("/admin/scan/start", this::start),
+        RestRoute.post("/admin/scan/start", this::start).withReader(this::readStart),
         RestRoute.get("/admin/scan", this::list),
         RestRoute.get("/admin/scan/{id}/status", this::status),
         RestRoute.post("/admin/scan/{id}/pause", controlHandler(ScanContract.PAUSE_SCAN)),

@@ -30,7 +30,8 @@ public final class SeriesResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/monitoring/series", this::series),
+        RestRoute.get("/api/v1/monitoring/series", this::series)
+            .withReader(SeriesResource::readLabels),
         RestRoute.get("/api/v1/monitoring/metric-names", _ -> names()));
   }
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.rest.json.JsonBodyParser;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.openapi.ApiOperation;
@@ -17,6 +18,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// A request whose path, query and body conform to its operation in the OpenAPI document.
 public final class RestRequest {
@@ -25,6 +28,8 @@ public final class RestRequest {
 
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
+
+  private static final Logger LOG = LoggerFactory.getLogger(RestRequest.class);
 
   /// Null for a gRPC call.
   private final @Nullable RoutingContext context;
@@ -36,31 +41,63 @@ public final class RestRequest {
   private final Map<String, String> logContext = new LinkedHashMap<>();
 
   /// Throws INVALID_REQUEST or VALIDATION_ERROR if the request violates the operation's schemas.
-  public RestRequest(RoutingContext context, ApiOperation operation, RestRoute.BodyType bodyType)
+  public RestRequest(RoutingContext context, ApiOperation operation, RestRoute route)
       throws KintsugiException {
-    this.context = context;
-    principal = context.get(PRINCIPAL_KEY);
-    path = operation.validatePath(context.pathParams());
-    query = operation.validateQuery(context.queryParams());
-    body =
-        bodyType == RestRoute.BodyType.JSON
-            ? operation.validateBody(JsonBodyParser.parse(bytes(context)))
-            : new JsonObject();
+    this(
+        context,
+        operation,
+        route,
+        context.get(PRINCIPAL_KEY),
+        context.pathParams(),
+        context.queryParams(),
+        route.bodyType() == RestRoute.BodyType.JSON
+            ? JsonBodyParser.parse(bytes(context))
+            : new JsonObject());
   }
 
   /// Creates the request of a gRPC call, which has no headers and no binary body.
   public RestRequest(
       ApiOperation operation,
+      RestRoute route,
       Principal principal,
       Map<String, String> path,
       MultiMap query,
       JsonObject body)
       throws KintsugiException {
-    context = null;
+    this(null, operation, route, principal, path, query, body);
+  }
+
+  private RestRequest(
+      @Nullable RoutingContext context,
+      ApiOperation operation,
+      RestRoute route,
+      @Nullable Principal principal,
+      Map<String, String> path,
+      MultiMap query,
+      JsonObject body) {
+    this.context = context;
     this.principal = principal;
-    this.path = operation.validatePath(path);
-    this.query = operation.validateQuery(query);
-    this.body = operation.validateBody(body);
+    var errors = new ValidationErrors();
+    this.query = operation.validateQuery(query, errors);
+    boolean queryInvalid = !errors.isEmpty();
+    this.path = operation.validatePath(path, errors);
+    this.body =
+        route.bodyType() == RestRoute.BodyType.JSON ? operation.validateBody(body, errors) : body;
+    if (!errors.isEmpty()) {
+      addReaderErrors(route, errors);
+      throw errors.toFailure(queryInvalid);
+    }
+  }
+
+  private void addReaderErrors(RestRoute route, ValidationErrors errors) {
+    try {
+      route
+          .reader()
+          .accept(new JsonFieldReader(route.method().equals("GET") ? query : body, errors));
+    } catch (RuntimeException e) {
+      // A reader cannot continue without a required field, whose error is already recorded.
+      LOG.debug("Stopped reading an invalid request path={}", route.path(), e);
+    }
   }
 
   /// Adds a `task`, `bucket` or `object` field to the line logged if the request fails.

@@ -2,17 +2,21 @@ package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.rest.json.JsonBodyParser;
+import io.kintsugi.rest.json.JsonFieldReader;
 import io.vertx.core.Future;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /// Binds a handler to the operation of the OpenAPI document that has this method and path.
 ///
 /// @param path may contain `{name}` parameters
+/// @param reader see [#withReader]
 public record RestRoute(
     String method,
     String path,
     BodyType bodyType,
-    Function<RestRequest, Future<RestResponse>> handler) {
+    Function<RestRequest, Future<RestResponse>> handler,
+    Consumer<JsonFieldReader> reader) {
   public enum BodyType {
     JSON(JsonBodyParser.MAX_BODY_BYTES),
     /// Binary content, buffered before the handler runs.
@@ -31,6 +35,14 @@ public record RestRoute(
     public long limitBytes() {
       return limitBytes;
     }
+  }
+
+  public RestRoute(
+      String method,
+      String path,
+      BodyType bodyType,
+      Function<RestRequest, Future<RestResponse>> handler) {
+    this(method, path, bodyType, handler, _ -> {});
   }
 
   public static RestRoute get(String path, Function<RestRequest, Future<RestResponse>> handler) {
@@ -53,11 +65,18 @@ public record RestRoute(
     return new RestRoute("DELETE", path, BodyType.JSON, handler);
   }
 
+  /// Names the function with which the handler reads its body, or its query if the method is GET.
+  /// If the request violates its schema, the handler does not run. The function then runs alone, so
+  /// that the response also lists the fields that only it rejects. It must have no side effects.
+  public RestRoute withReader(Consumer<JsonFieldReader> fieldReader) {
+    return new RestRoute(method, path, bodyType, handler, fieldReader);
+  }
+
   public RestRoute withBinaryBody() {
-    return new RestRoute(method, path, BodyType.BYTES, handler);
+    return new RestRoute(method, path, BodyType.BYTES, handler, reader);
   }
 
   public RestRoute withStreamingBody() {
-    return new RestRoute(method, path, BodyType.STREAM, handler);
+    return new RestRoute(method, path, BodyType.STREAM, handler, reader);
   }
 }

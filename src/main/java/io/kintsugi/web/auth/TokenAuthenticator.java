@@ -19,6 +19,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
+import java.time.temporal.ChronoUnit;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -31,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// notice a revocation. Each verticle instance creates its own authenticator.
 public final class TokenAuthenticator {
   private static final String SCHEME = "Bearer ";
+  private static final String TOKEN_STATUS = "token_status";
   private static final Principal LOOPBACK_ADMIN = Principal.administrator("loopback");
 
   private final RuntimeEnvironment env;
@@ -97,7 +99,7 @@ public final class TokenAuthenticator {
         return () -> authenticate(null, false);
       }
       SameOriginPolicy.requireForCookie(request);
-      return () -> sessions.get(session).map(this::requireUnexpired);
+      return () -> sessions.get(session).map(this::requireUnexpiredSession);
     } catch (KintsugiException failure) {
       return () -> Future.failedFuture(failure);
     }
@@ -130,7 +132,9 @@ public final class TokenAuthenticator {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.AUTH_ERROR,
-              "This call requires a token. Add the header Authorization: Bearer <token>"));
+              "This call requires a token. Add the header Authorization: Bearer <token>",
+              TOKEN_STATUS,
+              "missing"));
     }
     return authenticateToken(tokenOf(authorization));
   }
@@ -140,15 +144,36 @@ public final class TokenAuthenticator {
   }
 
   /// Fails with AUTH_ERROR if the token is unknown, revoked or expired, and with UNAVAILABLE or
-  /// TIMEOUT if it cannot be verified.
+  /// TIMEOUT if it cannot be verified. An unknown and a revoked token fail alike; only the complete
+  /// secret of an expired token reveals when it expired.
   public Future<Principal> authenticateToken(String token) {
-    return tokens.get(Digests.sha256Hex(token)).map(this::requireUnexpired);
+    return tokens
+        .get(Digests.sha256Hex(token))
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.from(cause).is(FailureCode.AUTH_ERROR)
+                    ? tokenFailure(Map.of(TOKEN_STATUS, "invalid"))
+                    : cause))
+        .map(this::requireUnexpired);
   }
 
   private Principal requireUnexpired(Principal principal) {
     if (principal.hasExpiredAt(env.clock().instant())) {
-      throw KintsugiException.of(
-          FailureCode.AUTH_ERROR, "The token expired at " + principal.expires());
+      var expiresAt = requireNonNull(principal.expires()).truncatedTo(ChronoUnit.SECONDS);
+      throw tokenFailure(Map.of(TOKEN_STATUS, "expired", "expires_at", expiresAt.toString()));
+    }
+    return principal;
+  }
+
+  private static KintsugiException tokenFailure(Map<String, String> details) {
+    return new KintsugiException(
+        FailureCode.AUTH_ERROR, "Invalid or expired authentication token", details);
+  }
+
+  /// The holder of a session cookie need not hold the token, and so learns nothing about it.
+  private Principal requireUnexpiredSession(Principal principal) {
+    if (principal.hasExpiredAt(env.clock().instant())) {
+      throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session has expired. Sign in again.");
     }
     return principal;
   }

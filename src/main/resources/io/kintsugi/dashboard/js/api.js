@@ -24,7 +24,8 @@ export function url(parts, ...values) {
 }
 
 export function toError(status, body) {
-  const message = body?.message ?? `The request failed with status ${status}.`;
+  const fields = body?.details?.fields?.map(({ field, error }) => `${field} ${error}`).join('; ');
+  const message = fields || (body?.message ?? `The request failed with status ${status}.`);
   return Object.assign(new Error(message), { status, code: body?.code });
 }
 

@@ -312,7 +312,15 @@ class GrpcVerticleTest {
     assertThat(outcome.trailers().get("kintsugi-error-code")).isEqualTo("VALIDATION_ERROR");
     assertThat(outcome.trailers().get("x-request-id")).matches("[0-9a-f]{16}");
     var details = Base64.getDecoder().decode(outcome.trailers().get("kintsugi-error-details-bin"));
-    assertThat(new String(details, StandardCharsets.UTF_8)).contains("object", "Urgent é");
+    assertThat(new String(details, StandardCharsets.UTF_8)).contains("object", "priority");
+  }
+
+  @Test
+  void errorTrailersCarryNonAsciiText() {
+    var outcome =
+        client.call("PutScanPolicy", "{\"default_scan_interval\": \"é\"}", admin).outcome().await();
+    var details = Base64.getDecoder().decode(outcome.trailers().get("kintsugi-error-details-bin"));
+    assertThat(new String(details, StandardCharsets.UTF_8)).contains("'é'");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -83,6 +84,10 @@ class ErrorResponseTest {
         ErrorResponse.of(
             KintsugiException.of(FailureCode.UNAVAILABLE, "no leader now", "what", "raft"));
     assertThat(response.code()).isEqualTo(RestErrorCode.RAFT_ERROR);
+    assertThat(response.message()).isEqualTo("Failed to achieve consensus");
+    assertThat(response.details())
+        .isEqualTo(JsonObject.of("retry_after", "5s", "hint", "no leader now"));
+    assertThat(response.headers()).containsEntry("Retry-After", "5");
     assertThat(response.status()).isEqualTo(503);
   }
 

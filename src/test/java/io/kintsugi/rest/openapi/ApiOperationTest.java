@@ -1,14 +1,14 @@
 package io.kintsugi.rest.openapi;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -22,7 +22,22 @@ class ApiOperationTest {
   }
 
   private static KintsugiException failure(String id, JsonObject body) {
-    return catchThrowableOfType(KintsugiException.class, () -> operation(id).validateBody(body));
+    var errors = new ValidationErrors();
+    operation(id).validateBody(body, errors);
+    return errors.toFailure(false);
+  }
+
+  private static KintsugiException queryFailure(String id, MultiMap query) {
+    var errors = new ValidationErrors();
+    operation(id).validateQuery(query, errors);
+    return errors.toFailure(true);
+  }
+
+  private static JsonObject valid(Function<ValidationErrors, JsonObject> validation) {
+    var errors = new ValidationErrors();
+    var result = validation.apply(errors);
+    errors.throwIfAny();
+    return result;
   }
 
   @ParameterizedTest
@@ -55,7 +70,7 @@ class ApiOperationTest {
   @Test
   void enumerationsIgnoreCaseAndNullIsAbsent() {
     var body = new JsonObject("{\"strategy\":{\"type\":\"fULL\",\"mode\":null}}");
-    assertThat(operation("startScan").validateBody(body).encode())
+    assertThat(valid(errors -> operation("startScan").validateBody(body, errors)).encode())
         .isEqualTo("{\"strategy\":{\"type\":\"Full\"}}");
   }
 
@@ -67,7 +82,8 @@ class ApiOperationTest {
       if (id.equals("createOrigin")) {
         body.put("id", "a");
       }
-      assertThat(operation(id).validateBody(body).getString("bucket")).isEqualTo("2026");
+      assertThat(valid(errors -> operation(id).validateBody(body, errors)).getString("bucket"))
+          .isEqualTo("2026");
     }
   }
 
@@ -80,16 +96,14 @@ class ApiOperationTest {
   @Test
   void queryIsConvertedAndGetsDefaults() {
     var query = MultiMap.caseInsensitiveMultiMap().add("after", "007").add("status", "");
-    assertThat(operation("listScans").validateQuery(query).encode())
+    assertThat(valid(errors -> operation("listScans").validateQuery(query, errors)).encode())
         .isEqualTo("{\"after\":\"007\",\"limit\":100}");
   }
 
   @Test
   void reportsAllInvalidQueryParameters() {
     var query = MultiMap.caseInsensitiveMultiMap().add("limit", "x").add("colour", "red");
-    var failure =
-        catchThrowableOfType(
-            KintsugiException.class, () -> operation("listScans").validateQuery(query));
+    var failure = queryFailure("listScans", query);
     assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(failure.details()).containsOnlyKeys("limit", "colour");
   }
@@ -97,7 +111,6 @@ class ApiOperationTest {
   @Test
   void repeatedQueryParameterIsRejected() {
     var query = MultiMap.caseInsensitiveMultiMap().add("limit", "1").add("limit", "2");
-    assertThatThrownBy(() -> operation("listScans").validateQuery(query))
-        .hasMessageContaining("limit is given 2 times");
+    assertThat(queryFailure("listScans", query)).hasMessageContaining("limit is given 2 times");
   }
 }
