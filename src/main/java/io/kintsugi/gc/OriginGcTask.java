@@ -19,6 +19,8 @@ import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
+import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
@@ -30,7 +32,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /// Deletes garbage shards and quarantines, restores or deletes orphans on one origin.
 ///
@@ -74,12 +75,12 @@ final class OriginGcTask {
   Future<Void> run(boolean inventory) {
     return deleteGarbage(0)
         .compose(_ -> inventory ? recordInventory() : Future.succeededFuture())
-        .compose(_ -> processOrphans(null))
+        .compose(_ -> processOrphans())
         .compose(_ -> inventory || freedFiles > 0 ? ensureBallast() : Future.succeededFuture());
   }
 
   private Future<Void> recordInventory() {
-    return recordPacks().compose(_ -> recordQuarantine(null));
+    return recordPacks().compose(_ -> recordQuarantine());
   }
 
   private Future<Void> ensureBallast() {
@@ -176,43 +177,37 @@ final class OriginGcTask {
         });
   }
 
-  private Future<Void> recordQuarantine(@Nullable String after) {
-    return context
-        .request(
-            OriginGcContract.LIST_QUARANTINE.at(originId),
-            new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE))
-        .compose(page -> {
-          var next = page.nextAfter();
-          return context
-              .request(
-                  CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names()))
-              .compose(_ -> next == null ? Future.succeededFuture() : recordQuarantine(next));
-        });
+  private Future<Void> recordQuarantine() {
+    return PagingLoop.forEach(
+        after ->
+            context.request(
+                OriginGcContract.LIST_QUARANTINE.at(originId),
+                new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE)),
+        QuarantinePage::nextAfter,
+        page ->
+            context.request(
+                CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names())));
   }
 
-  private Future<Void> processOrphans(@Nullable String after) {
-    var request = new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE);
-    return context
-        .request(CatalogGcContract.CLASSIFY_ORPHANS, request)
-        .compose(decisions -> {
-          long startNanos = env.nanos();
-          int fileCount =
-              decisions.quarantine().size()
-                  + decisions.restore().size()
-                  + decisions.remove().size();
-          if (fileCount > 0) {
-            CrashPoint.GC_CLASSIFIED.hit();
-          }
-          return applyDecisions(decisions)
-              .compose(_ ->
-                  fileCount == 0
-                      ? Future.succeededFuture()
-                      : context.pause(throttle, fileCount, startNanos))
-              .compose(_ -> {
-                var next = decisions.nextAfter();
-                return next == null ? Future.succeededFuture() : processOrphans(next);
-              });
-        });
+  private Future<Void> processOrphans() {
+    return PagingLoop.forEach(
+        after ->
+            context.request(
+                CatalogGcContract.CLASSIFY_ORPHANS,
+                new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE)),
+        OrphanClassification::nextAfter,
+        this::processOrphanPage);
+  }
+
+  private Future<?> processOrphanPage(OrphanClassification decisions) {
+    int fileCount =
+        decisions.quarantine().size() + decisions.restore().size() + decisions.remove().size();
+    if (fileCount == 0) {
+      return applyDecisions(decisions);
+    }
+    CrashPoint.GC_CLASSIFIED.hit();
+    long startNanos = env.nanos();
+    return applyDecisions(decisions).compose(_ -> context.pause(throttle, fileCount, startNanos));
   }
 
   private Future<Void> applyDecisions(OrphanClassification decisions) {

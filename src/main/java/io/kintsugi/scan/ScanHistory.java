@@ -6,7 +6,9 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
 import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -51,18 +53,14 @@ final class ScanHistory {
   }
 
   Future<List<ScanRow>> listOpen() {
-    return listOpen(new ArrayList<>(), null);
-  }
-
-  private Future<List<ScanRow>> listOpen(List<ScanRow> rows, @Nullable String after) {
-    var request = new CatalogScanContract.ListScans(true, after, ROWS_PER_PAGE);
-    return env.bus()
-        .request(CatalogScanContract.LIST_SCANS, request)
-        .compose(page -> {
-          rows.addAll(page.scans());
-          var next = page.nextAfter();
-          return next == null ? Future.succeededFuture(rows) : listOpen(rows, next);
-        });
+    return PagingLoop.collect(
+        after ->
+            env.bus()
+                .request(
+                    CatalogScanContract.LIST_SCANS,
+                    new CatalogScanContract.ListScans(true, after, ROWS_PER_PAGE)),
+        ScanRows::nextAfter,
+        ScanRows::scans);
   }
 
   Future<Page> list(ListScans request) {

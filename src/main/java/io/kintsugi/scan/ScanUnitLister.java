@@ -3,6 +3,7 @@ package io.kintsugi.scan;
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackPage;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
 import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.catalog.CatalogScanContract;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier;
@@ -56,7 +58,7 @@ final class ScanUnitLister {
           partitions.addAll(units.partitions());
           return queryOrigins(partitions, incarnations);
         })
-        .compose(_ -> listPacks(packs, null))
+        .compose(_ -> listPacks().map(packs::addAll))
         .compose(_ ->
             checkpoint.started() || priorityBuckets.isEmpty()
                 ? Future.succeededFuture(List.<String>of())
@@ -77,14 +79,13 @@ final class ScanUnitLister {
         : new ScanUnit.Pack(pack.originId(), pack.pack()).id();
   }
 
-  private Future<Void> listPacks(List<PackRef> packs, @Nullable PackRef after) {
-    return env.bus()
-        .request(CatalogPackContract.LIST_PACKS, new ListPacks(null, after, ROWS_PER_PAGE))
-        .compose(page -> {
-          packs.addAll(page.packs());
-          var next = page.nextAfter();
-          return next == null ? Future.succeededFuture() : listPacks(packs, next);
-        });
+  private Future<List<PackRef>> listPacks() {
+    return PagingLoop.collect(
+        after ->
+            env.bus()
+                .request(CatalogPackContract.LIST_PACKS, new ListPacks(null, after, ROWS_PER_PAGE)),
+        PackPage::nextAfter,
+        PackPage::packs);
   }
 
   /// Returns the units that hold data of the buckets. Partitions are examined only if they are
@@ -94,7 +95,8 @@ final class ScanUnitLister {
     var partitions =
         candidates.stream().filter(id -> ScanUnit.parse(id) instanceof ScanUnit.Partition).toList();
     var packs = new ArrayList<PackRef>();
-    return listPacks(packs, null)
+    return listPacks()
+        .map(packs::addAll)
         .compose(_ ->
             buckets.isEmpty()
                 ? Future.succeededFuture(List.of())

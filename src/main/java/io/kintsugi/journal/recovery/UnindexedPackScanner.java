@@ -8,6 +8,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginContract.PackedShard;
+import io.kintsugi.contract.origin.OriginContract.PackedShards;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.PackRecord;
@@ -52,25 +54,20 @@ final class UnindexedPackScanner {
         .request(
             CatalogJournalContract.FIND_PACKS_WITH_GAPS, new FindPacksWithGaps(originId, files))
         .compose(response ->
-            SequentialFutures.forEach(response.packs(), pack -> scanPack(pack, 0, action)));
+            SequentialFutures.forEach(response.packs(), pack -> scanPack(pack, action)));
   }
 
   private Future<Void> scanPack(
-      String pack, long offset, SequentialFutures.AsyncAction<List<StoredShard>> action) {
-    return env.bus()
-        .request(
-            OriginContract.LIST_PACKED_SHARDS.at(originId),
-            new ListPackedShards(pack, incarnation, offset))
-        .compose(response -> {
-          var shards = response.shards().stream().map(shard -> toStoredShard(pack, shard)).toList();
-          Future<Void> done = action.apply(shards).mapEmpty();
-          var next = response.nextOffset();
-          if (next == null) {
-            return done;
-          }
-          long nextOffset = next;
-          return done.compose(_ -> scanPack(pack, nextOffset, action));
-        });
+      String pack, SequentialFutures.AsyncAction<List<StoredShard>> action) {
+    return PagingLoop.forEach(
+        offset ->
+            env.bus()
+                .request(
+                    OriginContract.LIST_PACKED_SHARDS.at(originId),
+                    new ListPackedShards(pack, incarnation, offset == null ? 0 : offset)),
+        PackedShards::nextOffset,
+        page ->
+            action.apply(page.shards().stream().map(shard -> toStoredShard(pack, shard)).toList()));
   }
 
   private StoredShard toStoredShard(String pack, PackedShard shard) {

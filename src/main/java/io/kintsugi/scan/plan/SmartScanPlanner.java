@@ -2,6 +2,7 @@ package io.kintsugi.scan.plan;
 
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackPage;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
@@ -12,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistory;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.plan.SmartSampler.Candidate;
@@ -26,7 +28,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// Lists the partitions and packs of each origin with their history, and samples them.
 ///
@@ -127,7 +128,8 @@ public final class SmartScanPlanner {
                 origins,
                 origin -> {
                   var names = new ArrayList<>(store.partitions());
-                  return listPacks(origin.id(), null, names)
+                  return listPacks(origin.id())
+                      .map(names::addAll)
                       .compose(_ -> addUnits(spec, origin.id(), names, inventory));
                 }))
         .map(inventory);
@@ -157,14 +159,13 @@ public final class SmartScanPlanner {
         });
   }
 
-  private Future<Void> listPacks(String originId, @Nullable PackRef after, List<String> names) {
-    return env.bus()
-        .request(CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, PACKS_PER_PAGE))
-        .compose(page -> {
-          page.packs().forEach(pack -> names.add(pack.pack()));
-          return page.nextAfter() == null
-              ? Future.succeededFuture()
-              : listPacks(originId, page.nextAfter(), names);
-        });
+  private Future<List<String>> listPacks(String originId) {
+    return PagingLoop.collect(
+        after ->
+            env.bus()
+                .request(
+                    CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, PACKS_PER_PAGE)),
+        PackPage::nextAfter,
+        page -> page.packs().stream().map(PackRef::pack).toList());
   }
 }

@@ -4,8 +4,10 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
@@ -44,21 +46,20 @@ final class OriginPartitionScanTask implements ScanTask {
                 .fetchOrigins()
                 .compose(current -> {
                   origins.putAll(current);
-                  return listRows(null);
+                  return listRows().map(rows::addAll);
                 })
                 .compose(_ -> readFindings())
                 .compose(findings -> report(findings, watermark)));
   }
 
-  private Future<Void> listRows(@Nullable String after) {
-    return context
-        .env()
-        .bus()
-        .request(CatalogScanContract.LIST_SHARDS, new ListShards(unit.name(), after, ROWS_PER_PAGE))
-        .compose(page -> {
-          rows.addAll(page.segments());
-          return page.nextAfter() == null ? Future.succeededFuture() : listRows(page.nextAfter());
-        });
+  private Future<List<SegmentRow>> listRows() {
+    var bus = context.env().bus();
+    return PagingLoop.collect(
+        after ->
+            bus.request(
+                CatalogScanContract.LIST_SHARDS, new ListShards(unit.name(), after, ROWS_PER_PAGE)),
+        ShardRows::nextAfter,
+        ShardRows::segments);
   }
 
   private Future<OriginFindings> readFindings() {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
@@ -13,6 +14,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
@@ -92,24 +94,24 @@ final class PartitionScanTask implements ScanTask {
         })
         .compose(currentOrigins -> {
           origins.putAll(currentOrigins);
-          return listRows(rows, null);
+          return listRows().map(rows::addAll);
         })
         .compose(_ -> verifyOnAllOrigins())
         .compose(_ -> verifyPackedShards())
         .compose(_ -> classifyAndReport());
   }
 
-  private Future<Void> listRows(List<SegmentRow> into, @Nullable String after) {
-    if (cancelled) {
-      return ScanTaskContext.cancelledFuture();
-    }
-    return env.bus()
-        .request(CatalogScanContract.LIST_SHARDS, new ListShards(partition, after, ROWS_PER_PAGE))
-        .compose(page -> {
-          into.addAll(page.segments());
-          var next = page.nextAfter();
-          return next == null ? Future.succeededFuture() : listRows(into, next);
-        });
+  private Future<List<SegmentRow>> listRows() {
+    return PagingLoop.collect(
+        after ->
+            cancelled
+                ? ScanTaskContext.cancelledFuture()
+                : env.bus()
+                    .request(
+                        CatalogScanContract.LIST_SHARDS,
+                        new ListShards(partition, after, ROWS_PER_PAGE)),
+        ShardRows::nextAfter,
+        ShardRows::segments);
   }
 
   private Future<Void> verifyOnAllOrigins() {
@@ -235,9 +237,8 @@ final class PartitionScanTask implements ScanTask {
     if (assessments.stream().noneMatch(SegmentAssessment::isDamaged)) {
       return Future.succeededFuture(assessments);
     }
-    var current = new ArrayList<SegmentRow>();
-    return listRows(current, null)
-        .compose(_ -> {
+    return listRows()
+        .compose(current -> {
           var byWriteId = new HashMap<String, SegmentRow>();
           current.forEach(row -> byWriteId.put(row.segment().writeId(), row));
           var confirmed = new ArrayList<Future<SegmentAssessment>>();
