@@ -201,3 +201,23 @@ tests:
               summary: The scst collector fails on a
               description: kintsugi metrics show reports the error.
       - {alertname: KintsugiCollectorFailing, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_job_failing{job="kintsugi",instance="a",task_id="gc",service="gc"}'
+        values: 1x89 0x30
+      - series: 'kintsugi_job_failing{job="kintsugi",instance="b",task_id="gc",service="gc"}'
+        values: 1x89 0x30
+      - series: 'kintsugi_catalog_fenced{job="kintsugi",instance="a"}'
+        values: 0x29 1x29 0x60
+    alert_rule_test:
+      - {alertname: KintsugiJobFailing, eval_time: 14m}
+      - alertname: KintsugiJobFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, task_id: gc}
+            exp_annotations:
+              summary: Background job gc has stopped succeeding
+              description: Run kintsugi tasks for the reason.
+      - {alertname: KintsugiJobFailing, eval_time: 50m}
+      - {alertname: KintsugiJobFailing, eval_time: 100m}

@@ -68,6 +68,16 @@ groups:
           summary: Heals are queued but none completes
           description: Check kintsugi heal list and kintsugi origins outages.
 
+      - alert: KintsugiJobFailing
+        expr: |
+          max by (job, task_id) (kintsugi_job_failing) == 1
+          unless on (job) kintsugi_catalog_fenced == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Background job {{ $labels.task_id }} has stopped succeeding
+          description: Run kintsugi tasks for the reason.
+
       - alert: KintsugiVerificationOverdue
         expr: max by (job) (kintsugi_verification_age_seconds) > 30 * 86400
         for: 1h

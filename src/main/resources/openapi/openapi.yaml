@@ -23,6 +23,7 @@ x-includes:
   - system.yaml
   - scan.yaml
   - heal.yaml
+  - tasks.yaml
   - policy.yaml
   - retention.yaml
   - metrics.yaml

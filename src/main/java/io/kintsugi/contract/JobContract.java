@@ -27,7 +27,7 @@ public final class JobContract {
   ///
   /// @param subject the node or origin that has its own job of this kind, otherwise null
   public static RpcMethod<GetJob, JobReport> of(TaskKind kind, @Nullable String subject) {
-    return GET_JOB.at(subject == null ? kind.label() : kind.label() + "/" + subject);
+    return GET_JOB.at(kind.taskId(subject));
   }
 
   private JobContract() {}

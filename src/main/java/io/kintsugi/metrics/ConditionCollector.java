@@ -2,6 +2,7 @@ package io.kintsugi.metrics;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.job.JobCollector;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.ListHeals;
@@ -59,6 +60,9 @@ final class ConditionCollector {
 
   private static final int RECENT_TASKS = 20;
 
+  /// Two minutes by default, which covers the takeover of a lease.
+  private static final int UNKNOWN_JOB_POLLS = 24;
+
   private static final Map<String, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus>>
       STATUS_CALLS =
           Map.of(
@@ -75,6 +79,7 @@ final class ConditionCollector {
   private final RuntimeEnvironment env;
   private final MetricsCollector collector;
   private final Duration pollInterval;
+  private final JobGauges jobs;
 
   /// The epoch stands for no failure, which must be distinguishable from missing data.
   private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
@@ -96,6 +101,7 @@ final class ConditionCollector {
     this.env = env;
     this.collector = collector;
     this.pollInterval = pollInterval;
+    jobs = new JobGauges(pollInterval.multipliedBy(UNKNOWN_JOB_POLLS));
   }
 
   void start() {
@@ -103,6 +109,7 @@ final class ConditionCollector {
         .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
     poll(this::pollServices);
     poll(this::pollScans);
+    poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
     poll(() ->
         request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
             .onComplete(result -> verification = result.succeeded() ? result.result() : null));
@@ -221,6 +228,11 @@ final class ConditionCollector {
     if (nodes != null) {
       resources.put("node", nodes.stream().map(NodeRow::name).toList());
     }
+    var nodeNames = resources.get("node");
+    var originIds = resources.get("origin");
+    if (nodeNames != null && originIds != null) {
+      resources.put(JobGauges.ID_LABEL, JobGauges.possibleIds(nodeNames, originIds));
+    }
     return resources;
   }
 
@@ -244,6 +256,7 @@ final class ConditionCollector {
         sink.accept(
             ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
     collectHealProgress(sink);
+    jobs.collect(sink);
     if (verification != null) {
       sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
       sink.accept(

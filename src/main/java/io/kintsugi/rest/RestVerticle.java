@@ -35,6 +35,7 @@ import io.kintsugi.rest.resource.SeriesResource;
 import io.kintsugi.rest.resource.SessionResource;
 import io.kintsugi.rest.resource.StaticPageResource;
 import io.kintsugi.rest.resource.SystemResource;
+import io.kintsugi.rest.resource.TaskResource;
 import io.kintsugi.rest.resource.TreeContentResource;
 import io.kintsugi.rest.resource.TreeMaintenanceResource;
 import io.kintsugi.rest.resource.TreeResource;
@@ -109,6 +110,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new OriginResource(env).routes());
     routes.addAll(new OriginRegistryResource(env).routes());
     routes.addAll(new GcResource(env).routes());
+    routes.addAll(new TaskResource(env).routes());
     routes.addAll(new AlertResource(env).routes());
     routes.addAll(new AlertRuleResource(env).routes());
     routes.addAll(new AlertChannelResource(env).routes());

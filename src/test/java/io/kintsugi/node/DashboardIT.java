@@ -217,6 +217,7 @@ class DashboardIT {
   @Test
   void formsStartTargetedScanAndSaveScanPolicy() {
     open("tasks");
+    browser.awaitText("#tasks", "idle jobs");
     browser.click("Scan now");
     browser.awaitText("select[name=type]", "Targeted");
     browser.driver().findElement(By.name("type")).sendKeys("Targeted");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.rest.OpenApiValidator;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -11,13 +12,16 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests `explain`, `tasks` and the device alert on a node whose `smartctl` reports a failing disk.
+/// Tests `explain`, `tasks` and the device and job alerts on a node whose `smartctl` reports a
+/// failing disk.
 @ExtendWith(NodeLogs.class)
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -64,7 +68,7 @@ class DiagnosticsIT {
 
     node.rest().awaitScan(node.rest().startScan("Deep"));
     assertThat(cli("tasks").out())
-        .contains("auto/scan", "1 segments queued", "auto_heal_enabled is false");
+        .contains("auto/scan", "1 segment left", "auto_heal_enabled is false");
 
     cli("policy heal --set auto_heal_enabled=true");
     await().atMost(TIMEOUT).until(() -> !cli("tasks").out().contains("auto/scan"));
@@ -115,6 +119,73 @@ class DiagnosticsIT {
     } finally {
       node.rest().post("/admin/system/start", "{}");
     }
+  }
+
+  @Test
+  void everyJobOfAHealthyNodeRespondsAndNoneFails() throws Exception {
+    var response = new JsonObject(node.rest().text("/api/v1/tasks"));
+    new OpenApiValidator(new JsonObject(node.rest().text("/openapi.json")))
+        .assertConforms("GET", "/api/v1/tasks", 200, response);
+    var tasks = cli("tasks --json").json();
+    assertThat(tasks.findValuesAsText("state")).doesNotContain("unknown", "failing", "stalled");
+    assertThat(tasks.findValuesAsText("kind"))
+        .containsAll(
+            Stream.of(TaskKind.values())
+                .filter(kind -> kind.scope() != TaskKind.Scope.ON_DEMAND)
+                // This node runs no analytics.
+                .filter(kind -> kind != TaskKind.METRICS_HISTORY)
+                .filter(kind -> kind != TaskKind.ANALYTICS_ROLLUP)
+                .map(TaskKind::label)
+                .toList());
+    assertThat(cli("tasks").out()).doesNotContain("alert-purge");
+    assertThat(cli("tasks --all").out()).containsPattern("alert-purge +alert-purge +idle");
+  }
+
+  @Test
+  void jobThatKeepsFailingRaisesAlertUntilItSucceeds() throws Exception {
+    var database = new NodeDatabase(data);
+    var labels = "{service=\"retention\",task_id=\"retention\"} ";
+    cli("rules set JobFailing --for 0s");
+    database.execute(
+        """
+        CREATE FUNCTION access.refuse() RETURNS trigger LANGUAGE plpgsql
+          AS 'BEGIN RAISE EXCEPTION ''refused''; END';
+        CREATE TRIGGER refuse BEFORE DELETE ON access.audit_entry EXECUTE FUNCTION access.refuse()
+        """);
+    try {
+      for (int run = 0; run < 3; run++) {
+        runRetentionSweep();
+      }
+      await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("retention firing")));
+      assertThat(cli("tasks").out()).containsPattern("retention +retention +failing .* audit: ");
+      assertThat(node.rest().text("/metrics"))
+          .containsPattern(Pattern.quote("kintsugi_job_consecutive_failures" + labels) + "[3-9]");
+    } finally {
+      database.execute("DROP FUNCTION access.refuse CASCADE");
+      runRetentionSweep();
+    }
+    await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("retention resolved")));
+    assertThat(node.rest().text("/metrics"))
+        .contains(
+            "kintsugi_job_consecutive_failures" + labels + "0",
+            "kintsugi_job_last_success_timestamp_seconds" + labels);
+  }
+
+  private static void runRetentionSweep() throws Exception {
+    var path = "/admin/policy/retention/sweep";
+    node.rest().post(path, "{}");
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> !node.rest().get(path).path("state").asText().equals("running"));
+  }
+
+  private static List<String> jobAlerts() throws Exception {
+    return node.rest()
+        .get("/api/v1/monitoring/alerts?rule=JobFailing")
+        .path("alerts")
+        .valueStream()
+        .map(alert -> alert.at("/labels/task_id").asText() + " " + alert.path("state").asText())
+        .toList();
   }
 
   @Test

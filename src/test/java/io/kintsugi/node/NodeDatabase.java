@@ -3,6 +3,7 @@ package io.kintsugi.node;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -16,13 +17,23 @@ final class NodeDatabase {
     this.data = data;
   }
 
-  /// Returns the first column of each row as text.
-  List<String> query(String sql) throws IOException, SQLException {
+  private Connection connect() throws IOException, SQLException {
     var address =
         io.kintsugi.sql.PgConnectionConfig.parse(
             Files.readString(data.resolve("postgres.uri")).strip());
-    try (var connection =
-            DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+    return DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+  }
+
+  void execute(String sql) throws IOException, SQLException {
+    try (var connection = connect();
+        var statement = connection.createStatement()) {
+      statement.execute(sql);
+    }
+  }
+
+  /// Returns the first column of each row as text.
+  List<String> query(String sql) throws IOException, SQLException {
+    try (var connection = connect();
         var statement = connection.createStatement();
         var rows = statement.executeQuery(sql)) {
       var values = new ArrayList<String>();

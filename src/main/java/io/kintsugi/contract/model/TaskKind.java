@@ -1,5 +1,7 @@
 package io.kintsugi.contract.model;
 
+import org.jspecify.annotations.Nullable;
+
 /// The kinds of background work. The periodic jobs among them are listed with where they run, so
 /// that one that does not respond can be told from one that does not exist.
 public enum TaskKind implements LabeledEnum {
@@ -55,6 +57,11 @@ public enum TaskKind implements LabeledEnum {
   TaskKind(Scope scope, String service) {
     this.scope = scope;
     this.service = service;
+  }
+
+  /// Returns the id of the task of this kind for an origin, node or tree, or of the only one.
+  public String taskId(@Nullable String subject) {
+    return subject == null ? label() : label() + "/" + subject;
   }
 
   public Scope scope() {

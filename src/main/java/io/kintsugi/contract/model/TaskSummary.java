@@ -51,8 +51,7 @@ public record TaskSummary(
   /// Returns a summary whose id is the kind, followed by the subject if there is one.
   public static TaskSummary of(
       TaskKind kind, @Nullable String subject, TaskState state, @Nullable String reason) {
-    var id = subject == null ? kind.label() : kind.label() + "/" + subject;
-    return new TaskSummary(id, kind, subject, null, state, reason, null, null);
+    return new TaskSummary(kind.taskId(subject), kind, subject, null, state, reason, null, null);
   }
 
   public TaskSummary withId(String newId) {

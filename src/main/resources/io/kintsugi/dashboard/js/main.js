@@ -19,7 +19,7 @@ const SESSION_RETRY_MILLIS = 2_000;
 const PAGES = [
   { name: '', title: 'Overview', icon: 'shield-check', component: OverviewPage },
   { name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
-  { name: 'tasks', title: 'Scans and heals', icon: 'bandaid', component: TasksPage },
+  { name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
   { name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
   { name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
   { name: 'query', title: 'Query', icon: 'search', component: QueryPage },

@@ -65,7 +65,7 @@ class RuleEngineTest {
   void builtInRulesAreValidAndSayWhatToDo() {
     var byName = rules.stream().collect(Collectors.toMap(AlertRule::name, rule -> rule));
     assertThat(rules)
-        .hasSize(16)
+        .hasSize(17)
         .allSatisfy(rule -> {
           RuleEditor.validate(rule, byName, List.of());
           assertThat(rule.action()).isNotBlank();

@@ -162,17 +162,60 @@ function Subsystem({ label, subsystem }) {
     <${Stat} label=${label} value=${subsystem?.status ?? format.MISSING}><${Detail}>${subsystem?.error_message}<//><//>`;
 }
 
+function TaskProgress({ task: { id, progress } }) {
+  if (!progress) return format.MISSING;
+  const { done, remaining, unit, eta_seconds: eta } = progress;
+  const amount = (value) => (unit === 'bytes' ? format.bytes(value) : format.plural(value, unit.slice(0, -1)));
+  const bounded = done != null && remaining != null;
+  const text = bounded ? `${format.count(done)} of ${amount(done + remaining)}` : done == null ? `${amount(remaining)} queued` : amount(done);
+  return html`
+    ${bounded && html`<${Progress} fraction=${done / (done + remaining)} label="Progress of ${id}" />`}
+    <${Detail}>${text}${eta != null && `, about ${format.duration(eta)} left`}<//>`;
+}
+
+const TASK_COLUMNS = [
+  ['Task', ({ id, subject, reason }) => html`
+    <strong>${id}</strong><${Detail}>${subject && !id.endsWith(`/${subject}`) && subject}<//><${Detail}>${reason}<//>`],
+  ['State', ({ state, runs }) => html`
+    <${Status} value=${state} tone=${state === 'unknown' ? 'warning' : undefined} />
+    <${Detail}>${runs?.consecutive_failures > 0 && `${format.plural(runs.consecutive_failures, 'failure')} in a row`}<//>`, 'text-nowrap'],
+  ['Progress', (task) => html`<${TaskProgress} task=${task} />`, 'meter'],
+  ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`],
+  ['Node', (task) => task.node ?? format.MISSING, 'text-nowrap'],
+];
+
+/** Lists all background work, problems first. Idle jobs are shown on request. */
+function BackgroundWork() {
+  const [showIdle, setShowIdle] = useState(false);
+  const resource = useResource('/api/v1/tasks', [], 5_000);
+  const rank = (task) => ({ stalled: 0, failing: 0, unknown: 1, idle: 3 })[task.state] ?? 2;
+  const idle = resource.data?.tasks.filter((task) => task.state === 'idle').length;
+  const toggle = idle > 0 && html`
+    <button type="button" class="btn btn-sm btn-default" onClick=${() => setShowIdle(!showIdle)}>
+      ${showIdle ? 'Hide' : 'Show'} ${format.plural(idle, 'idle job')}
+    </button>`;
+  return html`
+    <${Card} title="Background work" id="tasks" actions=${toggle}>
+      <${Loaded} resource=${resource}>
+        ${({ tasks }) => html`
+          <${Table} rows=${tasks.filter((task) => showIdle || task.state !== 'idle').sort((a, b) => rank(a) - rank(b))}
+            columns=${TASK_COLUMNS} rowKey=${(task) => task.id} empty=${html`<${Empty} icon="check-circle" title="Nothing is running or failing" />`} />`}
+      <//>
+    <//>`;
+}
+
 export function TasksPage() {
   const scans = useResource(`/admin/scan?limit=${PAGE_SIZE / 2}`, ['task']);
   const heals = useResource(`/admin/heal?limit=${PAGE_SIZE}`, ['task']);
   const subsystems = useResource('/status/health', ['task', 'system']).data?.subsystems;
   return html`
-    <${PageHeader} title="Scans and heals" subtitle="Scans find damaged shards; heals rebuild them"><${ScanButton} /><//>
+    <${PageHeader} title="Tasks" subtitle="Scans, heals and all other background work"><${ScanButton} /><//>
     <div class="stats">
       <${Subsystem} label="Scanner" subsystem=${subsystems?.scanner} />
       <${Subsystem} label="Healer" subsystem=${subsystems?.heal} />
       <${HealProgress} />
     </div>
+    <${BackgroundWork} />
     <${Card} title="Recent scans" id="scans">
       <${Loaded} resource=${scans}>
         ${(data) => html`
