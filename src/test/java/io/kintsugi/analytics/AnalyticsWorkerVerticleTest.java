@@ -35,6 +35,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -169,6 +170,7 @@ class AnalyticsWorkerVerticleTest {
   }
 
   @Test
+  @Tag("slow")
   void followerWithFullDiskStopsReplicatingAndCatchesUp() {
     deployWorker(cluster.addNode("worker-1"), "1", new JsonObject());
     awaitWorkers(1, ReplicaStatus::leads);
@@ -205,6 +207,7 @@ class AnalyticsWorkerVerticleTest {
   }
 
   @Test
+  @Tag("slow")
   void workerAddedAfterSnapshotTakesOverFromRemovedWorker() {
     deployWorker(cluster.addNode("worker-1"), "1", JsonObject.of("snapshotEntries", 5));
     awaitWorkers(1, ReplicaStatus::leads);

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -311,6 +312,7 @@ class KintsugiCliTest {
   }
 
   @Test
+  @Tag("slow")
   void commandsQuotedInMessagesAreValid() throws Exception {
     var quoted =
         Pattern.compile("'(?:bin/)?kintsugi (?!dev|serve|config|certs|help COMMAND)([^'\"\n]+)'");

@@ -64,6 +64,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Tests backfill, trim and restripe around origin outages, in simulated time (T9, T10, T14).
@@ -206,6 +207,7 @@ class HealOutageTest {
 
   @Test
   @DisplayName("T10: an origin that flaps for an hour causes one event and no rebuild")
+  @Tag("slow")
   void flappingOriginTriggersNoRebuild() throws Exception {
     storeSegment();
     var random = new Random(1);

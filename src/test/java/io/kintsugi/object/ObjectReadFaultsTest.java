@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Objects;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -73,6 +74,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   /// One block in a hundred is read from the second replica. The origins are slower than the
   /// reader, so several blocks of one replica are pending at once.
   @Test
+  @Tag("slow")
   void switchingReplicasLosesNoData() {
     fixture.catalog.objects.layout = new ErasureLayout(1, 1);
     var body = ObjectFixture.randomBytes(7, 200 * 262_080);

@@ -31,12 +31,14 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the preconditions and the quarantine that protect user data during a file sync (B10).
 @ExtendWith(VertxExtension.class)
+@Tag("slow")
 class FileSyncSafetyTest {
   private static final int BYTES = 4 << 20;
   private static final String NAME = "films/one";

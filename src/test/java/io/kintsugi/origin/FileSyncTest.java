@@ -34,6 +34,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -241,6 +242,7 @@ class FileSyncTest {
 
   @Test
   @DisplayName("B10: silent corruption is found by reading the target, and healed")
+  @Tag("slow")
   void silentCorruptionIsHealedWhenTargetIsRead() throws Exception {
     start(FileSyncTest::driverWithoutTags);
     var bytes = random(1, BYTES);

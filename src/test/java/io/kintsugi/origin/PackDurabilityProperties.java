@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Checks that every acknowledged record survives an immediate power loss, whichever I/O step fails
 /// (F2).
 @ExtendWith(VertxExtension.class)
+@Tag("slow")
 class PackDurabilityProperties {
   private static final int REQUESTS = 40;
   private static final int NO_LAST_STEP = Integer.MAX_VALUE;

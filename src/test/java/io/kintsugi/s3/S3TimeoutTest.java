@@ -10,11 +10,13 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests idle clients and slow responses with short gateway timeouts (F2, F6).
+@Tag("slow")
 class S3TimeoutTest {
   private static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   private static final int IDLE_MILLIS = 3_000;

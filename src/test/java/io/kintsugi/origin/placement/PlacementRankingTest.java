@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Tests the ranking criterion of each placement strategy (C1, C2).
@@ -175,6 +176,7 @@ class PlacementRankingTest {
 
   @Test
   @DisplayName("C1: removing 1 of 5 moves 20 % +- 1 % of a million keys, and only its own")
+  @Tag("slow")
   void removingOneOfFiveOriginsMovesOneFifthOfKeys() {
     for (int i = 1; i <= 5; i++) {
       add("disk-" + i);
