@@ -1,9 +1,11 @@
 package io.kintsugi;
 
+import io.kintsugi.config.ConfigDiff;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import java.io.IOException;
 import java.lang.invoke.MethodHandleProxies;
@@ -13,99 +15,99 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Reloads the configuration of a running node, on SIGHUP or when a file changes.
 ///
-/// Everything is read and validated before anything is applied, so an invalid file or certificate
-/// changes nothing. Changed settings that cannot be applied without a restart are logged.
+/// Everything is read and validated before anything is applied, so an invalid file, certificate or
+/// origin changes nothing. [NodeConfig#withReloadableSettings] decides what is applied; the other
+/// changed settings are logged.
 final class ConfigReloader {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigReloader.class);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-  /// The components of [NodeConfig] that a reload applies.
-  private static final Set<String> RELOADABLE = Set.of("logFormat", "logLevels", "tls");
-
-  /// The components that it also applies in `serve` mode, except for the cluster key.
-  private static final Set<String> CREDENTIALS =
-      Set.of("secrets", "s3AccessKey", "s3Secret", "s3SecretFile");
+  /// The verticles besides `origin` that have reloadable settings.
+  private static final List<String> VERTICLES = List.of("catalog", "gc", "cache", "federation");
 
   private final KintsugiNode node;
-  private final NodeConfig startupConfig;
   private final Supplier<NodeConfig> source;
   private volatile NodeConfig current;
 
   /// @param source resolves the flags, the environment and the configuration file again
   ConfigReloader(KintsugiNode node, NodeConfig startupConfig, Supplier<NodeConfig> source) {
     this.node = node;
-    this.startupConfig = startupConfig;
     this.source = source;
     current = startupConfig;
   }
 
   synchronized void reload() {
+    NodeConfig requested;
+    NodeConfig next;
+    TlsCertificate certificate;
     try {
-      var next = source.get();
-      reloadCertificate(next);
-      if (next.mode() == NodeMode.SERVE) {
-        node.replaceCredentials(next);
-      }
-      current.logLevels().keySet().stream()
-          .filter(name -> !next.logLevels().containsKey(name))
-          .forEach(LoggingConfigurator::resetLevel);
-      LoggingConfigurator.apply(startupConfig.node(), next.logFormat(), next.logLevels());
-      current = next;
-      var pending = findChangesNeedingRestart(next);
-      if (!pending.isEmpty()) {
-        LOG.warn("Changed settings take effect after a restart settings={}", pending);
-      }
-      LOG.info("Configuration reloaded");
+      requested = source.get();
+      requested.requireDisks();
+      next = current.withReloadableSettings(requested);
+      certificate = loadCertificate(next);
+      // The last check and the first change: only this verticle can refuse its settings.
+      node.reconfigure("origin", next);
     } catch (RuntimeException e) {
-      LOG.error("Reload failed, keeping the previous configuration cause=\"{}\"", e.getMessage());
+      LOG.error("Reload failed, keeping the previous configuration cause=\"{}\"", describe(e));
+      return;
     }
+    try {
+      apply(next, certificate);
+    } catch (RuntimeException e) {
+      LOG.error("Reload was applied only in part; repeat it cause=\"{}\"", describe(e));
+      return;
+    }
+    var applied = ConfigDiff.changedSettings(current, next);
+    current = next;
+    var pending = ConfigDiff.changedSettings(next, requested);
+    if (!pending.isEmpty()) {
+      LOG.warn("Changed settings take effect after a restart settings={}", pending);
+    }
+    LOG.info("Configuration reloaded applied={}", applied);
   }
 
-  private void reloadCertificate(NodeConfig next) {
-    if (startupConfig.tls() != null && next.tls() != null) {
-      var certificate = TlsCertificate.load(next.tls());
-      var problem = certificate.findValidityProblem(Instant.now());
-      if (problem.isPresent()) {
-        throw new StartupException(problem.get());
-      }
+  private static String describe(RuntimeException e) {
+    if (e instanceof KintsugiException failure) {
+      var hint = failure.details().get("hint");
+      return hint == null ? failure.text() : failure.text() + ". " + hint;
+    }
+    return String.valueOf(e.getMessage());
+  }
+
+  private static @Nullable TlsCertificate loadCertificate(NodeConfig config) {
+    if (config.tls() == null) {
+      return null;
+    }
+    var certificate = TlsCertificate.load(config.tls());
+    var problem = certificate.findValidityProblem(Instant.now());
+    if (problem.isPresent()) {
+      throw new StartupException(problem.get());
+    }
+    return certificate;
+  }
+
+  private void apply(NodeConfig next, @Nullable TlsCertificate certificate) {
+    if (certificate != null) {
       node.replaceCertificate(certificate);
     }
-  }
-
-  /// Compares all record components, so that a setting added later is reported by default.
-  private List<String> findChangesNeedingRestart(NodeConfig next) {
-    var changed = new ArrayList<String>();
-    if ((startupConfig.tls() == null) != (next.tls() == null)) {
-      changed.add("tls");
+    if (next.mode() == NodeMode.SERVE) {
+      node.replaceCredentials(next);
     }
-    if (!Objects.equals(startupConfig.secrets().clusterKey(), next.secrets().clusterKey())) {
-      changed.add("clusterKey");
-    }
-    for (var component : NodeConfig.class.getRecordComponents()) {
-      var accessor = component.getAccessor();
-      boolean applied =
-          RELOADABLE.contains(component.getName())
-              || (next.mode() == NodeMode.SERVE && CREDENTIALS.contains(component.getName()));
-      try {
-        if (!applied && !Objects.equals(accessor.invoke(startupConfig), accessor.invoke(next))) {
-          changed.add(component.getName());
-        }
-      } catch (ReflectiveOperationException e) {
-        throw new LinkageError("Cannot read the setting " + component.getName(), e);
-      }
-    }
-    return changed;
+    current.logLevels().keySet().stream()
+        .filter(name -> !next.logLevels().containsKey(name))
+        .forEach(LoggingConfigurator::resetLevel);
+    LoggingConfigurator.apply(next.node(), next.logFormat(), next.logLevels());
+    node.setShutdown(next.shutdown());
+    VERTICLES.forEach(verticle -> node.reconfigure(verticle, next));
   }
 
   /// Handles SIGHUP with `sun.misc.Signal`, the JDK's only signal API. It is called by reflection
@@ -135,8 +137,9 @@ final class ConfigReloader {
 
   /// Reloads whenever the configuration file, the certificate or the key changes. Polling also
   /// notices files that are replaced through symbolic links, as certbot and Kubernetes do.
-  void watch(Path configFile) {
-    var initial = readVersions(configFile);
+  ///
+  /// @param initial the [versions][#readVersions] that the node started with
+  void watch(Path configFile, List<String> initial) {
     Thread.ofPlatform()
         .daemon()
         .name("config-watch")
@@ -145,7 +148,7 @@ final class ConfigReloader {
           var previous = initial;
           while (true) {
             LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-            var latest = readVersions(configFile);
+            var latest = readVersions(configFile, current);
             // Wait for one unchanged poll, so that files being written are complete.
             if (!latest.equals(loaded) && latest.equals(previous)) {
               loaded = latest;
@@ -156,8 +159,8 @@ final class ConfigReloader {
         });
   }
 
-  private List<String> readVersions(Path configFile) {
-    var tls = current.tls();
+  static List<String> readVersions(Path configFile, NodeConfig config) {
+    var tls = config.tls();
     var files =
         tls == null
             ? List.of(configFile)

@@ -6,9 +6,12 @@ import io.kintsugi.cluster.NodeMembership;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.SecretFile;
+import io.kintsugi.config.ShutdownConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.ConfigContract;
+import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.access.AccessContract;
@@ -47,7 +50,9 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -79,8 +84,10 @@ final class KintsugiNode {
   private final NodeMembership membership;
   private final Vertx vertx;
   private boolean journalEnabled;
+  private volatile ShutdownConfig shutdown;
   private boolean stopping;
   private final Deque<Deployment> deployments = new ArrayDeque<>();
+  private final Map<String, VerticleDeploymentConfig.Entry> runningEntries = new HashMap<>();
   private final List<JsonObject> verticleStates = new ArrayList<>();
 
   private KintsugiNode(
@@ -91,6 +98,7 @@ final class KintsugiNode {
       Vertx vertx) {
     this.membership = membership;
     this.config = config;
+    shutdown = config.shutdown();
     this.lock = lock;
     this.postgres = postgres;
     this.vertx = vertx;
@@ -192,6 +200,24 @@ final class KintsugiNode {
         "Certificate loaded expires={} sha256={}",
         certificate.expiresAt(),
         certificate.fingerprint());
+  }
+
+  /// Sends a verticle the configuration that a start with `reloaded` would deploy it with, and
+  /// blocks until it is applied. Does nothing if the verticle is not running.
+  void reconfigure(String verticle, NodeConfig reloaded) {
+    var entry = runningEntries.get(verticle);
+    if (entry != null) {
+      VertxEnvironment.of(vertx, new JsonObject())
+          .bus()
+          .request(
+              ConfigContract.RECONFIGURE.at(verticle),
+              new Reconfigure(configFor(entry, reloaded).encode()))
+          .await();
+    }
+  }
+
+  void setShutdown(ShutdownConfig reloaded) {
+    shutdown = reloaded;
   }
 
   /// Replaces the administrator token and the S3 key that the configuration supplies.
@@ -322,7 +348,7 @@ final class KintsugiNode {
         new DeploymentOptions()
             .setInstances(entry.instances())
             .setThreadingModel(entry.threading())
-            .setConfig(configFor(entry));
+            .setConfig(configFor(entry, config));
     try {
       var deploying = Promise.<String>promise();
       cancelled.onSuccess(_ -> deploying.tryFail(new StartupException("shutdown requested")));
@@ -337,6 +363,7 @@ final class KintsugiNode {
                       : new StartupException(cause.toString(), cause)));
       var id = awaitDeployment(entry.name(), deploying.future(), SLOW_START_WARNING_INTERVAL);
       deployments.push(new Deployment(entry.name(), id));
+      runningEntries.put(entry.name(), entry);
       recordState(entry, "deployed");
     } catch (RuntimeException e) {
       recordState(entry, "failed");
@@ -388,7 +415,7 @@ final class KintsugiNode {
                 .encode());
   }
 
-  private JsonObject configFor(VerticleDeploymentConfig.Entry entry) {
+  private JsonObject configFor(VerticleDeploymentConfig.Entry entry, NodeConfig config) {
     var json = new JsonObject();
     json.put("node", config.node())
         .put("mode", config.mode().label())
@@ -422,7 +449,7 @@ final class KintsugiNode {
           json.put("catalogDirectory", config.dataDir().resolve("postgres").toString());
         }
       }
-      case "origin" -> addOriginConfig(json);
+      case "origin" -> addOriginConfig(json, config);
       case "object", "scan", "journal", "heal" -> json.put("keyFile", keyFile(config).toString());
       case "member" -> json.put("startedAt", Instant.now().toString());
       case "rest" ->
@@ -467,7 +494,7 @@ final class KintsugiNode {
     }
   }
 
-  private void addOriginConfig(JsonObject json) {
+  private static void addOriginConfig(JsonObject json, NodeConfig config) {
     var list = new JsonArray();
     for (var origin : config.origins()) {
       var settings = new JsonObject();
@@ -529,7 +556,6 @@ final class KintsugiNode {
   /// Reports the node as not ready, gives load balancers time to notice, and then closes the
   /// listeners and waits for the requests in progress.
   void drain() throws InterruptedException {
-    var shutdown = config.shutdown();
     stopping = true;
     publishStates(false);
     VertxEnvironment.of(vertx, new JsonObject())

@@ -70,12 +70,7 @@ public final class Main {
         ConfigChecker.check(config).forEach(System.out::println);
         return 0;
       }
-      // A node that shares an external database may be a gateway for the disks of other nodes.
-      if (config.shardOrigins().isEmpty() && config.postgresUri() == null) {
-        throw new StartupException(
-            "No disks are configured. Name one directory per disk, as in: kintsugi serve --data"
-                + " /var/lib/kintsugi /mnt/a /mnt/b /mnt/c");
-      }
+      config.requireDisks();
       exitWithParent(System.getenv());
       serve(options, config);
       return 0;
@@ -158,6 +153,9 @@ public final class Main {
         var _ = reloader.thenAccept(ConfigReloader::reload);
       });
     }
+    var watchedFile = options.watchedFile(System.getenv());
+    // Read before the start, so that a change during it is not missed.
+    var versions = watchedFile.map(file -> ConfigReloader.readVersions(file, config));
     KintsugiNode node;
     try {
       node = KintsugiNode.start(config, cancelled.future());
@@ -166,7 +164,7 @@ public final class Main {
       started.completeExceptionally(e);
       throw e;
     }
-    options.watchedFile(System.getenv()).ifPresent(reloader.join()::watch);
+    watchedFile.ifPresent(file -> reloader.join().watch(file, versions.orElseThrow()));
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);
       printInitialCredentials(node.createInitialCredentials());

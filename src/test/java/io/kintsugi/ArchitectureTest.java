@@ -341,6 +341,8 @@ class ArchitectureTest {
             .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
             // Each periodic job serves this call under its own address.
             .filter(method -> !method.equals("JobContract.GET_JOB"))
+            // So does each verticle that has reloadable settings.
+            .filter(method -> !method.equals("ConfigContract.RECONFIGURE"))
             .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));

@@ -14,12 +14,17 @@ final class CacheIndex {
   /// @param touchedAt when the file's modification time was last updated
   record Entry(long fileBytes, Instant storedAt, Instant touchedAt) {}
 
-  private final long limitBytes;
+  private long limitBytes;
   private final LinkedHashMap<String, Entry> entries = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
 
   CacheIndex(long limitBytes) {
     this.limitBytes = limitBytes;
+  }
+
+  /// Takes effect with the next [#evict].
+  void setLimitBytes(long value) {
+    limitBytes = value;
   }
 
   boolean contains(String versionId) {

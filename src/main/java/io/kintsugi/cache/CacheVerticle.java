@@ -1,5 +1,6 @@
 package io.kintsugi.cache;
 
+import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
@@ -32,6 +33,7 @@ public final class CacheVerticle extends VerticleBase {
           bus.handle(CacheContract.STORE_COPY, cache::store);
           bus.handle(CacheContract.READ_COPY, cache::read);
           bus.handle(CacheContract.GET_CACHE, _ -> Future.succeededFuture(cache.view()));
+          ReloadHandler.register(env, "cache", next -> cache.reconfigure(CacheConfig.parse(next)));
           return bus.registered();
         });
   }

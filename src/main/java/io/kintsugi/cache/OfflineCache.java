@@ -40,7 +40,7 @@ final class OfflineCache {
   private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(1);
 
   private final RuntimeEnvironment env;
-  private final CacheConfig config;
+  private CacheConfig config;
   private final CacheDirectory directory;
   private final WorkerExecutor diskExecutor;
   private final CacheIndex index;
@@ -80,6 +80,13 @@ final class OfflineCache {
                 index.size(),
                 index.bytes(),
                 config.limitBytes()));
+  }
+
+  /// Applies a new mode and size limit, and evicts what no longer fits.
+  Future<Void> reconfigure(CacheConfig next) {
+    config = next;
+    index.setLimitBytes(next.limitBytes());
+    return evict();
   }
 
   /// Wraps a result that may be null.

@@ -25,6 +25,7 @@ import io.kintsugi.catalog.recovery.CatalogRecoveryHandlers;
 import io.kintsugi.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.catalog.scan.CatalogScanHandlers;
 import io.kintsugi.common.BucketDocumentEpoch;
+import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -113,7 +114,7 @@ public final class CatalogVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var config = config();
+    var config = config().copy();
     return vertx
         .executeBlocking(() -> migrateSchema(config))
         .compose(connectionConfig -> registerHandlers(requireNonNull(connectionConfig), config));
@@ -254,6 +255,8 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogRecoveryHandlers.register(dispatcher, databases);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
     CatalogOriginHandlers.register(dispatcher, databases, origins);
+    // Handlers look up the settings that can be reloaded each time they need them.
+    ReloadHandler.register(env, "catalog", next -> Future.succeededFuture(config.mergeIn(next)));
     var policies = new PolicyRepository(db);
     dispatcher.handle(CatalogPolicyContract.LIST_POLICY_ROWS, IGNORE_FENCE, policies::list);
     dispatcher.handle(CatalogPolicyContract.SAVE_POLICY_ROW, JOURNAL_SYNC, policies::save);

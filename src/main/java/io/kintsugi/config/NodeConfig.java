@@ -97,6 +97,55 @@ public record NodeConfig(
     }
   }
 
+  /// Returns this configuration with those settings of `next` that a reload applies.
+  ///
+  /// The default origins and the self-signed certificate are in the data directory, so origins and
+  /// TLS wait for the restart that a new data directory needs.
+  public NodeConfig withReloadableSettings(NodeConfig next) {
+    var paths = dataDir.equals(next.dataDir) ? next : this;
+    var credentials = mode == NodeMode.SERVE ? next : this;
+    return new NodeConfig(
+        mode,
+        node,
+        dataDir,
+        hosts,
+        httpPort,
+        s3Port,
+        grpcPort,
+        tls == null || paths.tls == null ? tls : paths.tls,
+        next.shutdown,
+        cluster,
+        new SuppliedSecrets(
+            credentials.secrets.adminToken(), secrets.clusterKey(), secrets.clusterKeyFile()),
+        credentials.s3AccessKey,
+        credentials.s3Secret,
+        credentials.s3SecretFile,
+        s3Protocol,
+        postgresUri,
+        paths.origins,
+        next.pool,
+        next.checkTimeoutMillis,
+        next.unhealthyThresholds,
+        next.gcGraceMillis,
+        next.gcOrphanGraceMillis,
+        next.compactBelowPercent,
+        next.cacheMode,
+        next.cacheBytes,
+        next.metadataCacheBytes,
+        next.logFormat,
+        next.logLevels,
+        verticlesFile);
+  }
+
+  /// A node that shares an external database may be a gateway for the disks of other nodes.
+  public void requireDisks() {
+    if (shardOrigins().isEmpty() && postgresUri == null) {
+      throw new StartupException(
+          "No disks are configured. Name one directory per disk, as in: kintsugi serve --data"
+              + " /var/lib/kintsugi /mnt/a /mnt/b /mnt/c");
+    }
+  }
+
   /// gRPC is reachable from other hosts only if its port was configured.
   public List<String> grpcHosts() {
     return grpcPort == null ? List.of("127.0.0.1", "::1") : hosts;

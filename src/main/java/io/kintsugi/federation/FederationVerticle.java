@@ -1,6 +1,7 @@
 package io.kintsugi.federation;
 
 import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.TreeContract;
@@ -34,6 +35,7 @@ import io.kintsugi.federation.write.WriteIntentClient;
 import io.kintsugi.federation.write.WriteIntentReplayer;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -75,8 +77,14 @@ public final class FederationVerticle extends VerticleBase {
     var reader =
         new TreeFileReader(
             env, origins, locator, checksumLoader, hasher, offlineCache, stallTimeout);
-    var metadataCache =
-        new TreeMetadataCache(env.clock(), config().getLong("metadataBytes", METADATA_BYTES));
+    var metadataCache = new TreeMetadataCache(env.clock(), metadataBytes(config()));
+    ReloadHandler.register(
+        env,
+        "federation",
+        next -> {
+          metadataCache.setLimitBytes(metadataBytes(next));
+          return Future.succeededFuture();
+        });
     var metadataService = new TreeMetadataService(locator, reader, offlineCache, metadataCache);
 
     var bus = env.bus();
@@ -203,5 +211,9 @@ public final class FederationVerticle extends VerticleBase {
     new WriteIntentReplayer(
             env, registry, origins, locator, intents, keyQueue, directories, metrics)
         .start();
+  }
+
+  private static long metadataBytes(JsonObject config) {
+    return config.getLong("metadataBytes", METADATA_BYTES);
   }
 }

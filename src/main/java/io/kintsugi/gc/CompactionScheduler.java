@@ -11,6 +11,7 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,7 +26,7 @@ final class CompactionScheduler {
 
   private final RuntimeEnvironment env;
   private final GcThrottle throttle;
-  private final int livePercent;
+  private final IntSupplier livePercent;
   private final Duration period;
   private final WriteSessionManager sessions;
   private final Map<String, PackCompactor> compactors = new HashMap<>();
@@ -38,7 +39,7 @@ final class CompactionScheduler {
 
   /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
   CompactionScheduler(
-      RuntimeEnvironment env, GcThrottle throttle, int livePercent, Duration period) {
+      RuntimeEnvironment env, GcThrottle throttle, IntSupplier livePercent, Duration period) {
     this.env = env;
     this.throttle = throttle;
     this.livePercent = livePercent;
@@ -58,7 +59,7 @@ final class CompactionScheduler {
 
   /// Reports the compactions of one GC pass as one run.
   void onPassEnded() {
-    if (livePercent == 0) {
+    if (livePercent.getAsInt() == 0) {
       monitor.recordEnd(PeriodicJob.defer("compactPercent is 0").cause());
     } else if (monitor.isRunning()) {
       monitor.recordEnd(PeriodicJob.outcome(passError).cause());
@@ -78,7 +79,7 @@ final class CompactionScheduler {
   }
 
   void onRecordReleased(String originId, String pack) {
-    if (livePercent > 0) {
+    if (livePercent.getAsInt() > 0) {
       compactor(originId).addCandidate(pack);
     }
   }
@@ -90,13 +91,14 @@ final class CompactionScheduler {
 
   /// Never fails, so that a compaction error does not fail the GC pass.
   Future<Void> run(String originId, GcTaskContext context) {
-    if (livePercent == 0) {
+    int percent = livePercent.getAsInt();
+    if (percent == 0) {
       return Future.succeededFuture();
     }
     if (!monitor.isRunning()) {
       monitor.recordStart();
     }
-    int threshold = underPressure ? Math.max(livePercent, PRESSURE_LIVE_PERCENT) : livePercent;
+    int threshold = underPressure ? Math.max(percent, PRESSURE_LIVE_PERCENT) : percent;
     return compactor(originId)
         .run(context, threshold, examineAll)
         .recover(cause -> {

@@ -1,10 +1,12 @@
 package io.kintsugi.gc;
 
+import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +28,7 @@ public final class GcVerticle extends VerticleBase {
   private static final int DEFAULT_RECORDS_PER_SECOND = 1_000;
 
   private @Nullable SingletonRunner runner;
+  private int compactPercent;
 
   @Override
   public Future<?> start() {
@@ -35,7 +38,7 @@ public final class GcVerticle extends VerticleBase {
         config()
             .getLong("initialDelayMillis", Math.min(DEFAULT_INITIAL_DELAY_MILLIS, periodMillis));
     int filesPerSecond = config().getInteger("filesPerSecond", DEFAULT_FILES_PER_SECOND);
-    int compactPercent = config().getInteger("compactPercent", DEFAULT_COMPACT_PERCENT);
+    configure(config());
     long compactMillis = config().getLong("compactPeriodMillis", DEFAULT_COMPACT_PERIOD_MILLIS);
     int recordsPerSecond = config().getInteger("recordsPerSecond", DEFAULT_RECORDS_PER_SECOND);
     if (periodMillis < 1
@@ -45,9 +48,13 @@ public final class GcVerticle extends VerticleBase {
         || recordsPerSecond < 1) {
       return Future.failedFuture("gc: periods and rates must be positive");
     }
-    if (compactPercent < 0 || compactPercent > 90) {
-      return Future.failedFuture("gc: compactPercent must be 0 to 90");
-    }
+    ReloadHandler.register(
+        env,
+        "gc",
+        next -> {
+          configure(next);
+          return Future.succeededFuture();
+        });
     runner =
         new SingletonRunner(
             env,
@@ -57,7 +64,7 @@ public final class GcVerticle extends VerticleBase {
                   new CompactionScheduler(
                       term,
                       new GcThrottle(recordsPerSecond),
-                      compactPercent,
+                      () -> compactPercent,
                       Duration.ofMillis(compactMillis));
               var collector =
                   new GarbageCollector(
@@ -70,6 +77,14 @@ public final class GcVerticle extends VerticleBase {
               return collector.start(Duration.ofMillis(Math.max(1, initialDelayMillis)));
             });
     return runner.start();
+  }
+
+  private void configure(JsonObject config) {
+    int percent = config.getInteger("compactPercent", DEFAULT_COMPACT_PERCENT);
+    if (percent < 0 || percent > 90) {
+      throw new IllegalArgumentException("gc: compactPercent must be 0 to 90");
+    }
+    compactPercent = percent;
   }
 
   @Override

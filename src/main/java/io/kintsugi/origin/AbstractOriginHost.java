@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.origin.health.HealthThresholds;
 import io.kintsugi.origin.registry.HostedOrigin;
 import io.kintsugi.origin.runtime.AbstractOrigin;
 import io.kintsugi.origin.runtime.HealthOverride;
@@ -15,6 +16,7 @@ import io.kintsugi.origin.runtime.OriginIoStats;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -101,6 +103,18 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
       }
     });
     return applied.future();
+  }
+
+  @Override
+  public final void reconfigure(JsonObject config) {
+    context.runOnContext(_ -> {
+      liveConfig.setProbeTimeout(OriginConfig.parseCheckTimeout(config));
+      if (hostedOrigin != null) {
+        hostedOrigin
+            .healthTracker()
+            .setThresholds(HealthThresholds.parse(config, liveConfig.kind()));
+      }
+    });
   }
 
   @Override

@@ -11,6 +11,7 @@ import static io.kintsugi.contract.origin.OriginHealthContract.FORCE_HEALTH;
 import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH;
 
 import io.kintsugi.common.OriginRouter;
+import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
@@ -130,6 +131,21 @@ public final class OriginVerticle extends VerticleBase {
           new OriginRelocator(env, registry).start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
+          ReloadHandler.register(
+              env,
+              "origin",
+              json -> {
+                var next = OriginConfig.parse(json);
+                return directory
+                    .reconfigure(
+                        next.origins(),
+                        preflightCheck,
+                        () -> {
+                          registry.reconfigureHosts(json);
+                          pool.reconfigure(next.pool());
+                        })
+                    .onSuccess(_ -> credentialReloader.reopenOutdated());
+              });
           env.every(RELOAD_INTERVAL, () -> reload(env, directory, credentialReloader));
           env.bus()
               .subscribe(

@@ -11,6 +11,8 @@ import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
+import io.kintsugi.contract.ConfigContract;
+import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
@@ -302,6 +304,22 @@ class CacheVerticleTest {
     assertReadFails(1, FailureCode.NOT_FOUND);
     assertThat(file(1)).doesNotExist();
     assertThat(view().evicted()).isPositive();
+  }
+
+  @Test
+  @DisplayName("F14: a reload to a smaller limit evicts at once")
+  void reloadShrinksTheCache() {
+    store(0, content(0, 400_000));
+    store(1, content(1, 400_000));
+    var config =
+        new JsonObject()
+            .put("directory", directory.resolve("cache").toString())
+            .put("limitBytes", 500_000);
+    var request = new Reconfigure(config.encode());
+    caller.runOnContext(
+        () -> caller.env().bus().request(ConfigContract.RECONFIGURE.at("cache"), request));
+    assertThat(file(0)).doesNotExist();
+    assertThat(read(1, 0, 10)).hasSize(10);
   }
 
   @Test

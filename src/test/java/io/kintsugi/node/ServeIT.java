@@ -210,6 +210,8 @@ class ServeIT {
         scan = "trace"
         [gc]
         grace = "1h"
+        [s3]
+        domain = "s3.example.com"
         """;
 
     writeConfig("[log]\ncolour = true\n");
@@ -223,7 +225,7 @@ class ServeIT {
     writeConfig(toml.formatted("rsa.key"));
     server.signal("HUP");
     server.awaitLog("Configuration reloaded");
-    assertThat(server.log()).contains("take effect after a restart settings=[gcGraceMillis]");
+    assertThat(server.log()).contains("take effect after a restart settings=[s3]", "gc.grace");
     assertThatThrownBy(() -> send(get(restUrl + "/livez")))
         .isInstanceOf(SSLHandshakeException.class);
     trustedCertificate = directory.resolve("rsa.pem");
@@ -297,7 +299,7 @@ class ServeIT {
     Files.writeString(directory.resolve("token"), "second-configured-token");
     Files.writeString(directory.resolve("secret"), "second-secret");
     writeConfig("[log]\nformat = \"json\"\n");
-    server.awaitLog("\"Configuration reloaded\"");
+    server.awaitLog("\"Configuration reloaded applied=");
 
     await().atMost(TIMEOUT).until(() -> statusWithToken(restUrl, "first-configured-token") == 401);
     assertThat(statusWithToken(restUrl, "second-configured-token")).isEqualTo(200);

@@ -2,6 +2,8 @@ package io.kintsugi.origin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.ConfigContract;
+import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
@@ -250,6 +252,11 @@ public final class OriginFixture {
     return await(
         vertx.deployVerticle(
             new OriginVerticle(drivers), new DeploymentOptions().setConfig(config.copy())));
+  }
+
+  /// Sends the current configuration to the running feature.
+  void reload() throws Exception {
+    request(ConfigContract.RECONFIGURE.at("origin"), new Reconfigure(config.encode()));
   }
 
   public void stop(String deployment) throws Exception {

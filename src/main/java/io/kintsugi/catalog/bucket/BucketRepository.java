@@ -40,6 +40,8 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
@@ -65,11 +67,12 @@ public final class BucketRepository {
 
   private final Database db;
   private final MessageBus bus;
-  private final int originCount;
-  private final String poolStrategy;
+  private final IntSupplier originCount;
+  private final Supplier<String> poolStrategy;
 
   /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
-  public BucketRepository(Database db, MessageBus bus, int originCount, String poolStrategy) {
+  public BucketRepository(
+      Database db, MessageBus bus, IntSupplier originCount, Supplier<String> poolStrategy) {
     this.db = db;
     this.bus = bus;
     this.originCount = originCount;
@@ -126,7 +129,7 @@ public final class BucketRepository {
             tx,
             "SELECT greatest(count(*), $1::int) - count(*) FILTER (WHERE state = 'removed') FROM"
                 + " origin",
-            originCount)
+            originCount.getAsInt())
         .map(rows -> BucketValidator.defaultLayout(rows.iterator().next().getInteger(0)));
   }
 
@@ -144,7 +147,7 @@ public final class BucketRepository {
         layout.m(),
         bucketClass,
         request.region(),
-        poolStrategy,
+        poolStrategy.get(),
         request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null);
   }
 

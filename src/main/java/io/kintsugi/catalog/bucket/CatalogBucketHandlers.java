@@ -25,8 +25,8 @@ public final class CatalogBucketHandlers {
         new BucketRepository(
             databases.general(),
             dispatcher.env().bus(),
-            config.getInteger("originCount", 1),
-            config.getString("poolStrategy", "RoundRobin"));
+            () -> config.getInteger("originCount", 1),
+            () -> config.getString("poolStrategy", "RoundRobin"));
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
     dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);

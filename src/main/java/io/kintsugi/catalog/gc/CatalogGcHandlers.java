@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.vertx.core.json.JsonObject;
+import java.util.function.LongSupplier;
 
 /// Registers the methods for garbage collection, orphans and safe mode.
 public final class CatalogGcHandlers {
@@ -20,8 +21,9 @@ public final class CatalogGcHandlers {
 
   public static void register(
       CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
-    long graceMillis = config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
-    long orphanGraceMillis = config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS);
+    LongSupplier graceMillis = () -> config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
+    LongSupplier orphanGraceMillis =
+        () -> config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS);
 
     var garbage = new GarbageShardRepository(databases.general(), graceMillis, orphanGraceMillis);
     dispatcher.handle(CatalogGcContract.RETIRE_SEGMENTS, CHECK_FENCE, garbage::retire);

@@ -25,6 +25,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.UUID;
+import java.util.function.LongSupplier;
 
 /// Tracks unreferenced shards until their origin confirms their deletion.
 ///
@@ -137,17 +138,19 @@ public final class GarbageShardRepository {
       """;
 
   private final Database db;
-  private final long graceMillis;
-  private final long orphanGraceMillis;
+  private final LongSupplier graceMillis;
+  private final LongSupplier orphanGraceMillis;
 
-  public GarbageShardRepository(Database db, long graceMillis, long orphanGraceMillis) {
+  public GarbageShardRepository(
+      Database db, LongSupplier graceMillis, LongSupplier orphanGraceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
     this.orphanGraceMillis = orphanGraceMillis;
   }
 
   private double effectiveGraceMillis(boolean urgent) {
-    return (double) (urgent ? Math.min(graceMillis, URGENT_GRACE_MILLIS) : graceMillis);
+    return (double)
+        (urgent ? Math.min(graceMillis.getAsLong(), URGENT_GRACE_MILLIS) : graceMillis.getAsLong());
   }
 
   public Future<SegmentsRetired> retire(RetireSegments request) {
@@ -155,7 +158,8 @@ public final class GarbageShardRepository {
     return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
         .compose(_ ->
-            db.inTransaction(tx -> TombstonePurger.purgeMarkersAndUploads(tx, orphanGraceMillis)))
+            db.inTransaction(
+                tx -> TombstonePurger.purgeMarkersAndUploads(tx, orphanGraceMillis.getAsLong())))
         .compose(moreTombstones ->
             db.inTransaction(TaskHistoryPurger::purge)
                 .map(moreHistory -> moreTombstones || moreHistory))

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 
 /// Records unreferenced files found by scans. A candidate becomes an orphan once its session can no
 /// longer commit it and the grace period has elapsed on PostgreSQL's clock.
@@ -69,9 +70,9 @@ public final class OrphanCandidateRepository {
       """;
 
   private final Database db;
-  private final long graceMillis;
+  private final LongSupplier graceMillis;
 
-  public OrphanCandidateRepository(Database db, long graceMillis) {
+  public OrphanCandidateRepository(Database db, LongSupplier graceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
   }
@@ -138,7 +139,7 @@ public final class OrphanCandidateRepository {
             shards.toArray(String[]::new),
             sessions.toArray(String[]::new),
             counters.toArray(Long[]::new),
-            (double) graceMillis)
+            (double) graceMillis.getAsLong())
         .map(rows -> new ConfirmedOrphans(SqlRows.strings(rows)));
   }
 

@@ -33,6 +33,7 @@ import java.util.EnumMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /// Advances orphan candidates through marking, quarantine and deletion, as decided by
@@ -130,11 +131,11 @@ public final class OrphanLifecycleRepository {
           + " AND l.container = pack_coverage.pack)";
 
   private final Database db;
-  private final long graceMillis;
+  private final LongSupplier graceMillis;
   private final boolean journalEnabled;
 
   /// @param journalEnabled whether the journal checks the catalog for staleness before it is used
-  public OrphanLifecycleRepository(Database db, long graceMillis, boolean journalEnabled) {
+  public OrphanLifecycleRepository(Database db, LongSupplier graceMillis, boolean journalEnabled) {
     this.db = db;
     this.graceMillis = graceMillis;
     this.journalEnabled = journalEnabled;
@@ -239,7 +240,7 @@ public final class OrphanLifecycleRepository {
     for (var name : names) {
       addFile(params, name);
     }
-    return params.values(request.originId(), (double) graceMillis, journalEnabled);
+    return params.values(request.originId(), (double) graceMillis.getAsLong(), journalEnabled);
   }
 
   /// Skips files that are neither shards nor packs, so they are never deleted.

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /// Stores the safe-mode state of origins and the verification and garbage statistics used to decide
@@ -78,11 +79,11 @@ public final class SafeModeRepository {
   private static final long MANY_ORPHANS = 1000;
 
   private final Database db;
-  private final long graceMillis;
-  private final long orphanGraceMillis;
+  private final LongSupplier graceMillis;
+  private final LongSupplier orphanGraceMillis;
   private @Nullable Future<GarbageStats> statsQuery;
 
-  public SafeModeRepository(Database db, long graceMillis, long orphanGraceMillis) {
+  public SafeModeRepository(Database db, LongSupplier graceMillis, LongSupplier orphanGraceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
     this.orphanGraceMillis = orphanGraceMillis;
@@ -166,7 +167,7 @@ public final class SafeModeRepository {
 
   private Future<GarbageStats> queryGarbageStats() {
     var deadSegments = db.query("SELECT count(*) FROM segment WHERE NOT live AND NOT retired");
-    var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis, MANY_ORPHANS);
+    var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis.getAsLong(), MANY_ORPHANS);
     return Future.all(deadSegments, rows)
         .map(_ -> {
           var origins =
@@ -186,7 +187,7 @@ public final class SafeModeRepository {
                           row.getLong(9),
                           row.getString(10)));
           return new GarbageStats(
-              origins, deadSegments.result().iterator().next().getLong(0), graceMillis);
+              origins, deadSegments.result().iterator().next().getLong(0), graceMillis.getAsLong());
         });
   }
 }

@@ -65,6 +65,11 @@ public final class TreeMetadataCache {
             .build();
   }
 
+  /// Changes the size limit, and evicts what no longer fits.
+  public void setLimitBytes(long limitBytes) {
+    cache.policy().eviction().orElseThrow().setMaximum(limitBytes);
+  }
+
   private static int estimateBytes(CacheKey cacheKey, CachedEntry value) {
     int bytes = NAME_BYTES + 2 * cacheKey.key().length();
     var entry = value.entry();

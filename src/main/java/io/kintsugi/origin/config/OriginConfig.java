@@ -58,11 +58,12 @@ public record OriginConfig(
           "minHealthyBackends");
   private static final int MAX_THREADS = 64;
 
-  /// The current definition and probe interval of a running origin. Updated only on its host's
+  /// The current definition and probe settings of a running origin. Updated only on its host's
   /// context.
   public static final class LiveConfig {
     private OriginDefinition definition;
     private @Nullable Duration probeInterval;
+    private @Nullable Duration probeTimeout;
 
     public LiveConfig(OriginDefinition definition) {
       this.definition = definition;
@@ -75,6 +76,14 @@ public record OriginConfig(
     /// Returns the time between probes of a healthy origin.
     public Duration probeInterval(Duration defaultValue) {
       return probeInterval == null ? defaultValue : probeInterval;
+    }
+
+    public void setProbeTimeout(Duration timeout) {
+      probeTimeout = timeout;
+    }
+
+    public Duration probeTimeout(Duration defaultValue) {
+      return probeTimeout == null ? defaultValue : probeTimeout;
     }
 
     public void update(OriginDefinition changed) {
@@ -145,9 +154,13 @@ public record OriginConfig(
             config,
             "checkIntervalMillis",
             parsePool(config.getJsonObject("pool", new JsonObject())).healthCheckIntervalMillis()),
-        parseMillis(config, "checkTimeoutMillis", 5_000),
+        parseCheckTimeout(config),
         parseMillis(config, "operationTimeoutMillis", 30_000),
         parseThreads(config));
+  }
+
+  public static Duration parseCheckTimeout(JsonObject config) {
+    return parseMillis(config, "checkTimeoutMillis", 5_000);
   }
 
   private static OriginDefinition parseOrigin(JsonObject entry) {

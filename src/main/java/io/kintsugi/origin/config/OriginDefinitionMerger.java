@@ -72,15 +72,23 @@ public final class OriginDefinitionMerger {
 
   /// Returns whether the change requires a new driver.
   public static boolean requiresReopen(OriginDefinition current, OriginDefinition changed) {
-    return !current.settings().equals(changed.settings())
+    return changesBackend(current, changed)
         || current.enabled() != changed.enabled()
         || (current.kind() == OriginKind.S3 && current.capacityBytes() != changed.capacityBytes());
+  }
+
+  /// Returns whether the change affects which storage is used, or how it is reached.
+  public static boolean changesBackend(OriginDefinition current, OriginDefinition changed) {
+    return !current.settings().equals(changed.settings())
+        || current.kind() != changed.kind()
+        || current.holdsFiles() != changed.holdsFiles();
   }
 
   /// Returns the names of the fields that differ.
   public static List<String> differences(OriginDefinition a, OriginDefinition b) {
     var names = new ArrayList<String>();
     addIfDifferent(names, "kind", a.kind(), b.kind());
+    addIfDifferent(names, "role", a.holdsFiles(), b.holdsFiles());
     addIfDifferent(names, "priority", a.priority(), b.priority());
     addIfDifferent(names, "domain", a.domain(), b.domain());
     addIfDifferent(names, "enabled", a.enabled(), b.enabled());

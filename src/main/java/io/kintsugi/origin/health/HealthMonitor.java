@@ -23,7 +23,7 @@ public final class HealthMonitor {
   private static final double NANOS_PER_MILLI = 1e6;
 
   private final RuntimeEnvironment env;
-  private final HealthThresholds thresholds;
+  private HealthThresholds thresholds;
   private final Supplier<Duration> interval;
   private final Runnable probe;
   private final ArrayDeque<HealthError> errors = new ArrayDeque<>();
@@ -60,6 +60,10 @@ public final class HealthMonitor {
 
   HealthThresholds thresholds() {
     return thresholds;
+  }
+
+  void setThresholds(HealthThresholds value) {
+    thresholds = value;
   }
 
   HealthState health() {

@@ -54,6 +54,10 @@ public final class OriginHealthTracker {
     ioExecutor.setStallListener(monitor::probeNow);
   }
 
+  public void setThresholds(HealthThresholds thresholds) {
+    monitor.setThresholds(thresholds);
+  }
+
   public HealthStatus status() {
     return monitor.reportedStatus();
   }

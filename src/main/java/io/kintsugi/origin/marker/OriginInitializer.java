@@ -32,6 +32,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Establishes ownership of a shard origin. Repeatedly probes it and executes the next step chosen
@@ -116,7 +117,7 @@ public final class OriginInitializer {
   private final KeyRing keys;
   private final StorageDriver driver;
   private final OriginIoExecutor executor;
-  private final Duration probeTimeout;
+  private final Supplier<Duration> probeTimeout;
 
   public OriginInitializer(
       RuntimeEnvironment env,
@@ -130,7 +131,7 @@ public final class OriginInitializer {
     this.keys = keys;
     this.driver = driver;
     this.executor = executor;
-    probeTimeout = config.checkTimeout();
+    probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
 
   /// Determines ownership and completes any pending initialization. Driver errors are part of the
@@ -197,7 +198,7 @@ public final class OriginInitializer {
   private Future<ShardOriginProbeResult> probe(Attempt attempt) {
     var markerDecoder = markerDecoder(attempt);
     return executor
-        .run(probeTimeout, () -> ShardOriginProbeResult.probe(driver, markerDecoder), _ -> {})
+        .run(probeTimeout.get(), () -> ShardOriginProbeResult.probe(driver, markerDecoder), _ -> {})
         .recover(cause ->
             Future.succeededFuture(
                 ShardOriginProbeResult.failed(KintsugiException.from(cause).text())));

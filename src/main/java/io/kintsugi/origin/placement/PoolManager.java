@@ -70,6 +70,15 @@ public final class PoolManager {
     reload();
   }
 
+  /// Applies a reloaded configuration file, unless a runtime configuration overrides it.
+  public void reconfigure(PoolConfig fromConfigFile) {
+    if (version == 0) {
+      apply(fromConfigFile);
+    } else {
+      warnIfOverridden(config, fromConfigFile);
+    }
+  }
+
   /// Loads the configuration stored in the catalog, which overrides the configuration file.
   private void reload() {
     env.bus()
@@ -89,16 +98,26 @@ public final class PoolManager {
       return;
     }
     var stored = JsonCodec.decode(row.json(), PoolConfig.class);
-    if (version == 0 && !stored.equals(config)) {
+    if (version == 0) {
+      warnIfOverridden(stored, config);
+    }
+    version = row.version();
+    apply(stored);
+  }
+
+  private static void warnIfOverridden(PoolConfig stored, PoolConfig fromConfigFile) {
+    if (!stored.equals(fromConfigFile)) {
       LOG.warn(
           "Runtime pool configuration overrides the configuration file runtime={} file={}",
           stored,
-          config);
+          fromConfigFile);
     }
-    version = row.version();
+  }
+
+  private void apply(PoolConfig next) {
     boolean intervalChanged =
-        stored.healthCheckIntervalMillis() != config.healthCheckIntervalMillis();
-    config = stored;
+        next.healthCheckIntervalMillis() != config.healthCheckIntervalMillis();
+    config = next;
     if (intervalChanged) {
       registry.setProbeInterval(Duration.ofMillis(config.healthCheckIntervalMillis()));
     }

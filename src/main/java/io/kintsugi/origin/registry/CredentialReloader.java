@@ -40,12 +40,21 @@ public final class CredentialReloader {
   }
 
   public void checkAll() {
+    checkAll(false);
+  }
+
+  /// Does what a restart would: reopens every origin whose files changed or that failed to open.
+  public void reopenOutdated() {
+    checkAll(true);
+  }
+
+  private void checkAll(boolean requested) {
     for (var entry : registry.entries()) {
       var definition = entry.definition();
       if (definition.enabled() && entry.isHostedHere()) {
         vertx
             .executeBlocking(() -> fingerprintFiles(definition), false)
-            .onSuccess(fingerprints -> reopenIfNeeded(entry, fingerprints));
+            .onSuccess(fingerprints -> reopenIfNeeded(entry, fingerprints, requested));
       }
     }
   }
@@ -71,15 +80,23 @@ public final class CredentialReloader {
     }
   }
 
-  private void reopenIfNeeded(OriginRegistryEntry entry, Map<String, String> fingerprints) {
+  private void reopenIfNeeded(
+      OriginRegistryEntry entry, Map<String, String> fingerprints, boolean requested) {
     var id = entry.definition().id();
     long now = env.nanos();
-    var previous = lastAttempts.computeIfAbsent(id, _ -> new OpenAttempt(fingerprints, now));
+    var previous = lastAttempts.get(id);
+    if (previous == null || !previous.fingerprints().keySet().equals(fingerprints.keySet())) {
+      // A new definition, which was opened with these files.
+      previous = new OpenAttempt(fingerprints, now);
+      lastAttempts.put(id, previous);
+    }
     var state = entry.effectiveState();
     boolean changed = !fingerprints.equals(previous.fingerprints());
     boolean openFailed = !entry.isDeployed() && state.flags().contains(OriginState.MISCONFIGURED);
-    boolean retryDue = openFailed && now - previous.atNanos() > RETRY_INTERVAL.toNanos();
-    if (!retryDue && !(changed && (openFailed || state.health() == HealthStatus.UNHEALTHY))) {
+    boolean retryDue =
+        openFailed && (requested || now - previous.atNanos() > RETRY_INTERVAL.toNanos());
+    boolean failing = openFailed || state.health() == HealthStatus.UNHEALTHY;
+    if (!retryDue && !(changed && (requested || failing))) {
       return;
     }
     lastAttempts.put(id, new OpenAttempt(fingerprints, now));

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -14,4 +15,7 @@ public interface HostedOrigin extends Deployable {
   Future<@Nullable OriginState> updateDefinition(OriginDefinition definition);
 
   void setProbeInterval(Duration interval);
+
+  /// Applies the probe timeout and health thresholds of the feature's configuration.
+  void reconfigure(JsonObject config);
 }

@@ -8,11 +8,13 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwners;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
+import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.origin.registry.OriginRegistry.ConfiguredOrigins;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -74,6 +76,7 @@ public final class OriginDirectory {
   /// The hosts that are starting or stopping because their owner changed.
   private final Set<Future<Void>> handovers = new HashSet<>();
 
+  private List<OriginDefinition> appliedFile = List.of();
   private Future<Void> runningHeartbeat = Future.succeededFuture();
   private @Nullable Promise<Void> nextHeartbeat;
   private @Nullable String formerName;
@@ -101,6 +104,7 @@ public final class OriginDirectory {
   /// Claims and deploys this node's origins. Fails with CONFLICT, before it changes the directory,
   /// if the configuration contradicts it.
   public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+    appliedFile = fromConfigFile;
     env.bus()
         .subscribe(
             MemberContract.NODE_STOPPING,
@@ -119,8 +123,7 @@ public final class OriginDirectory {
           formerName =
               OriginOwnershipPolicy.formerName(
                   env.node(), recordedName.result().orElse(null), clustered, owners);
-          return resolveIds(fromConfigFile, owners)
-              .compose(configured -> claimAtStartup(configured, owners));
+          return validate(fromConfigFile, owners).compose(file -> claimAtStartup(file, owners));
         })
         .compose(_ ->
             recordedName.result().equals(Optional.of(env.node()))
@@ -143,17 +146,107 @@ public final class OriginDirectory {
     return owner.node().equals(env.node()) || owner.node().equals(formerName);
   }
 
-  private Future<List<OriginDefinition>> resolveIds(
-      List<OriginDefinition> configured, List<OriginOwner> owners) {
-    var ids = configured.stream().map(OriginDefinition::id).collect(Collectors.toSet());
+  /// Brings the origins to where a restart with this configuration file would. Fails before it
+  /// changes anything if a start would refuse the file, or if a new backend fails its preflight
+  /// check.
+  ///
+  /// @param onAccepted runs once all checks have passed, before origins are opened
+  public Future<Void> reconfigure(
+      List<OriginDefinition> fromConfigFile, OriginPreflightCheck preflight, Runnable onAccepted) {
+    if (fromConfigFile.equals(appliedFile)) {
+      // The other settings must be reloadable while the database is down.
+      onAccepted.run();
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, new ListOriginOwners())
+        .compose(directory -> validate(fromConfigFile, directory.owners()))
+        .compose(file -> {
+          var ids = registry.findAffected(file.origins());
+          return registry.runExclusive(
+              ids,
+              () ->
+                  checkBackends(file, preflight)
+                      .compose(_ -> {
+                        onAccepted.run();
+                        useConfiguredIds(file);
+                        return registry.applyConfigured(file.origins());
+                      })
+                      // If this claim fails, a later heartbeat starts the new origins.
+                      .compose(_ -> heartbeat().otherwiseEmpty())
+                      .compose(_ -> deployStopped(ids)));
+        })
+        .andThen(result -> {
+          if (result.succeeded()) {
+            appliedFile = fromConfigFile;
+            reportReconfiguration();
+          }
+        });
+  }
+
+  private Future<?> checkBackends(ValidatedFile file, OriginPreflightCheck preflight) {
+    return Future.join(
+        registry.findUntested(file.origins()).stream()
+            .map(definition ->
+                registry
+                    .openDriver(definition, OriginCredentials.NONE)
+                    .compose(driver -> preflight.checkAndClose(definition, driver)))
+            .toList());
+  }
+
+  /// An origin that fails to start is reported as misconfigured, and retried later.
+  private Future<Void> deployStopped(Set<String> ids) {
+    return Future.join(
+            List.copyOf(registry.entries()).stream()
+                .filter(entry -> ids.contains(entry.definition().id()) && !entry.isDeployed())
+                .map(registry::deploy)
+                .toList())
+        .otherwiseEmpty()
+        .mapEmpty();
+  }
+
+  /// @param configuredIds the ids in the file, by origin id
+  private record ValidatedFile(Map<String, String> configuredIds, ConfiguredOrigins origins) {}
+
+  /// Checks a configuration file against the directory and the catalog, without changing anything.
+  private Future<ValidatedFile> validate(
+      List<OriginDefinition> fromConfigFile, List<OriginOwner> owners) {
+    var ids = fromConfigFile.stream().map(OriginDefinition::id).collect(Collectors.toSet());
+    var idsInFile = new HashMap<String, String>();
     var resolved =
-        configured.stream()
+        fromConfigFile.stream()
             .map(definition ->
                 resolveId(definition, ids, owners)
-                    .onSuccess(id -> configuredIds.put(id, definition.id()))
-                    .map(id -> DriverFactory.validateAndNormalize(definition.withId(id))))
+                    .map(id -> {
+                      idsInFile.put(id, definition.id());
+                      return DriverFactory.validateAndNormalize(definition.withId(id));
+                    }))
             .toList();
-    return Future.all(resolved).map(_ -> resolved.stream().map(Future::result).toList());
+    var ownIds = originIds(owners, this::isOwn);
+    var peerIds = originIds(owners, owner -> !isOwn(owner));
+    return Future.all(resolved)
+        .compose(_ -> {
+          var configured = resolved.stream().map(Future::result).toList();
+          requireUnclaimed(configured, owners);
+          return UnconfiguredOriginCheck.run(
+                  env, configured, id -> clustered ? ownIds.contains(id) : !peerIds.contains(id))
+              .compose(_ -> registry.validate(configured, peerIds));
+        })
+        .map(origins -> new ValidatedFile(idsInFile, origins));
+  }
+
+  private static Set<String> originIds(List<OriginOwner> owners, Predicate<OriginOwner> filter) {
+    return owners.stream().filter(filter).map(OriginOwner::originId).collect(Collectors.toSet());
+  }
+
+  private void requireUnclaimed(List<OriginDefinition> configured, List<OriginOwner> owners) {
+    OriginOwnershipPolicy.requireUnclaimed(
+        configured, owners.stream().filter(owner -> !isOwn(owner)).toList());
+  }
+
+  private void useConfiguredIds(ValidatedFile file) {
+    configuredIds.clear();
+    configuredIds.putAll(file.configuredIds());
   }
 
   private Future<String> resolveId(
@@ -172,24 +265,18 @@ public final class OriginDirectory {
                     env.node(), definition.id(), markerId.orElse(null), ids));
   }
 
-  private Future<Void> claimAtStartup(List<OriginDefinition> configured, List<OriginOwner> owners) {
-    var ofPeers = owners.stream().filter(owner -> !isOwn(owner)).toList();
-    OriginOwnershipPolicy.requireUnclaimed(configured, ofPeers);
-    var peerIds = ofPeers.stream().map(OriginOwner::originId).collect(Collectors.toSet());
-    var ownIds =
-        owners.stream().filter(this::isOwn).map(OriginOwner::originId).collect(Collectors.toSet());
-    return UnconfiguredOriginCheck.run(
-            env, configured, id -> clustered ? ownIds.contains(id) : !peerIds.contains(id))
-        .compose(_ -> registry.load(configured, peerIds))
+  private Future<Void> claimAtStartup(ValidatedFile file, List<OriginOwner> owners) {
+    useConfiguredIds(file);
+    return registry
+        .load(file.origins())
         .compose(_ -> {
-          adoptedIds.addAll(ownIds);
-          return adoptUnownedDisks(peerIds);
+          adoptedIds.addAll(originIds(owners, this::isOwn));
+          return adoptUnownedDisks(originIds(owners, owner -> !isOwn(owner)));
         })
         .compose(_ -> claim(REPORT_TTL))
         .map(claimed -> {
           // Another node may have claimed the same id in the meantime.
-          OriginOwnershipPolicy.requireUnclaimed(
-              configured, claimed.owners().stream().filter(owner -> !isOwn(owner)).toList());
+          requireUnclaimed(file.origins().definitions(), claimed.owners());
           if (formerName != null) {
             LOG.info("Node renamed; origins inherited from={} to={}", formerName, env.node());
             formerName = null;
@@ -387,7 +474,8 @@ public final class OriginDirectory {
   /// it is being removed, which a reload completes.
   private void forget(OriginRegistryEntry entry) {
     var id = entry.definition().id();
-    if (entry.isHostedHere()) {
+    // A locked origin may have been added after this heartbeat was sent.
+    if (entry.isHostedHere() || registry.isLocked(id)) {
       return;
     }
     entry.clearOwner();

@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Decides at startup which origins in the directory belong to this node, and under which ids.
+/// Decides which origins in the directory belong to this node, and under which ids.
 @Pure
 final class OriginOwnershipPolicy {
   private static final int MAX_ID_CHARS = 63;

@@ -7,7 +7,6 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
-import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
@@ -35,10 +34,14 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Probes a backend before an origin is added or its connection settings change. The only write is
 /// a test file on a new shard origin whose location is known to be empty.
 public final class OriginPreflightCheck {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginPreflightCheck.class);
+
   private final RuntimeEnvironment env;
   private final Context context;
   private final Duration timeout;
@@ -53,11 +56,38 @@ public final class OriginPreflightCheck {
   }
 
   /// Fails with UNAVAILABLE if the backend is unreachable, and CONFLICT if its contents are
-  /// unsuitable.
+  /// unsuitable. Also stores the identity of a file origin's root, the only one that later probes
+  /// accept.
   Future<Void> check(OriginDefinition definition, StorageDriver driver) {
-    if (definition.holdsFiles()) {
-      return checkFileOrigin(definition, driver);
-    }
+    return definition.holdsFiles()
+        ? checkFileOrigin(definition, driver)
+            .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
+            .mapEmpty()
+        : checkShardOrigin(definition, driver);
+  }
+
+  /// Like [#check], but leaves the catalog unchanged, and closes the driver.
+  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver) {
+    Future<?> checked =
+        definition.holdsFiles()
+            ? checkFileOrigin(definition, driver)
+            : checkShardOrigin(definition, driver);
+    return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
+  }
+
+  void closeQuietly(StorageDriver driver) {
+    env.compute(
+            () -> {
+              driver.close();
+              return true;
+            })
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to close driver error={}",
+                cause instanceof DriverException e ? e.error().describe() : cause.toString()));
+  }
+
+  private Future<Void> checkShardOrigin(OriginDefinition definition, StorageDriver driver) {
     var cluster = env.bus().request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
@@ -123,8 +153,7 @@ public final class OriginPreflightCheck {
         .mapEmpty();
   }
 
-  /// Also stores the root's identity in the catalog. Later probes accept only this root.
-  private Future<Void> checkFileOrigin(OriginDefinition definition, StorageDriver driver) {
+  private Future<FileRoot> checkFileOrigin(OriginDefinition definition, StorageDriver driver) {
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
     return executor
         .run(() -> {
@@ -141,20 +170,19 @@ public final class OriginPreflightCheck {
         .compose(probe ->
             switch (probe) {
               case FileOriginProbeResult.RootFound(var identity, _, _) ->
-                  env.bus().request(SAVE_FILE_ROOT, new FileRoot(definition.id(), identity));
+                  Future.succeededFuture(new FileRoot(definition.id(), identity));
               case FileOriginProbeResult.RootMissing() ->
-                  Future.<EmptyResponse>failedFuture(
+                  Future.<FileRoot>failedFuture(
                       rejection(
                           definition,
                           FailureCode.CONFLICT,
                           "the root directory does not exist",
                           "Create or mount the directory first."));
               case FileOriginProbeResult.Failed(var reason) ->
-                  Future.<EmptyResponse>failedFuture(unreachable(definition, reason));
+                  Future.<FileRoot>failedFuture(unreachable(definition, reason));
               case FileOriginProbeResult.OutOfDescriptors(var reason) ->
-                  Future.<EmptyResponse>failedFuture(unreachable(definition, reason));
+                  Future.<FileRoot>failedFuture(unreachable(definition, reason));
             })
-        .<Void>mapEmpty()
         .recover(cause -> Future.failedFuture(DriverErrorMapper.toFailure(definition.id(), cause)))
         .onComplete(_ -> executor.close());
   }

@@ -40,10 +40,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,7 +65,7 @@ public final class OriginRegistry {
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
-  private final JsonObject config;
+  private JsonObject config;
   private final DriverFactory driverFactory;
   private final CredentialCipher cipher;
   private final HostFactory hostFactory;
@@ -143,26 +144,135 @@ public final class OriginRegistry {
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
-  /// Loads all definitions without deploying them.
+  /// The origins of a configuration file that has been checked against the catalog.
+  ///
+  /// @param ids all ids in the file
+  /// @param definitions omits the origins that an operator has removed
+  record ConfiguredOrigins(
+      Set<String> ids, List<OriginDefinition> definitions, StoredOrigins stored) {}
+
+  /// Checks a configuration file without changing anything.
   ///
   /// @param peerIds origins of other nodes, whose paths cannot overlap with those of this node
-  Future<Void> load(List<OriginDefinition> fromConfigFile, Set<String> peerIds) {
+  Future<ConfiguredOrigins> validate(List<OriginDefinition> fromConfigFile, Set<String> peerIds) {
     return loadStored()
         .map(stored -> {
+          var ids = new HashSet<String>();
+          var effective = new LinkedHashMap<String, OriginDefinition>();
           for (var definition : fromConfigFile) {
-            configuredIds.add(definition.id());
+            ids.add(definition.id());
             if (stored.removed().contains(definition.id())) {
               LOG.warn(
                   "Ignoring a removed origin in the configuration file origin={}", definition.id());
             } else {
-              entries.put(definition.id(), new OriginRegistryEntry(definition, 0));
+              effective.put(definition.id(), definition);
             }
           }
-          stored.rows().forEach(this::applyStored);
-          stored.drains().forEach(this::applyStored);
-          entries.values().forEach(entry -> requireNoOverlap(entry, stored, peerIds));
+          var definitions = List.copyOf(effective.values());
+          stored.rows().forEach(row -> effective.put(row.definition().id(), row.definition()));
+          effective
+              .values()
+              .removeIf(other -> !other.kind().isShared() && peerIds.contains(other.id()));
+          definitions.stream()
+              .filter(definition -> !stored.defines(definition.id()))
+              .forEach(definition -> requireNoOverlap(definition, effective.values(), stored));
+          return new ConfiguredOrigins(ids, definitions, stored);
+        });
+  }
+
+  /// Loads all definitions without deploying them.
+  Future<Void> load(ConfiguredOrigins configured) {
+    return applyConfigured(configured)
+        .map(_ -> {
+          configured.stored().rows().forEach(this::applyStored);
+          configured.stored().drains().forEach(this::applyStored);
           return null;
         });
+  }
+
+  /// Returns the ids whose definition the file adds, changes or deletes.
+  Set<String> findAffected(ConfiguredOrigins configured) {
+    var ids = new TreeSet<>(configuredIds);
+    ids.removeAll(configured.ids());
+    configured.definitions().stream().filter(this::isChanged).forEach(d -> ids.add(d.id()));
+    return ids;
+  }
+
+  private boolean isChanged(OriginDefinition fromConfigFile) {
+    var entry = entries.get(fromConfigFile.id());
+    return entry == null || (entry.version() == 0 && !entry.definition().equals(fromConfigFile));
+  }
+
+  /// Returns the definitions with a backend that this node has not used yet. Enabling a known
+  /// origin is always allowed, because a replaced disk can be adopted only while it is enabled.
+  List<OriginDefinition> findUntested(ConfiguredOrigins configured) {
+    return configured.definitions().stream()
+        .filter(definition -> definition.enabled() && isChanged(definition))
+        .filter(definition -> {
+          var entry = entries.get(definition.id());
+          return entry == null
+              || (entry.isHostedHere()
+                  && (OriginDefinitionMerger.changesBackend(entry.definition(), definition)
+                      || (!entry.definition().enabled()
+                          && !configured.stored().initialized().contains(definition.id()))));
+        })
+        .toList();
+  }
+
+  /// Makes the entries match the configuration file. Stops the hosts that must be reopened, and
+  /// leaves starting them to the caller.
+  Future<Void> applyConfigured(ConfiguredOrigins configured) {
+    var steps = new ArrayList<Future<Void>>();
+    configuredIds.removeAll(configured.ids());
+    configuredIds.forEach(id -> steps.add(removeUnconfigured(id)));
+    configuredIds.clear();
+    configuredIds.addAll(configured.ids());
+    for (var definition : configured.definitions()) {
+      var entry =
+          entries.computeIfAbsent(definition.id(), _ -> new OriginRegistryEntry(definition, 0));
+      if (entry.version() > 0) {
+        warnIfOverridden(definition, entry.definition());
+      } else if (!entry.definition().equals(definition)) {
+        LOG.info(
+            "Origin changed origin={} fields={}",
+            definition.id(),
+            OriginDefinitionMerger.differences(entry.definition(), definition));
+        steps.add(updateConfigured(entry, definition));
+      }
+    }
+    return Future.join(steps).mapEmpty();
+  }
+
+  private Future<Void> updateConfigured(OriginRegistryEntry entry, OriginDefinition definition) {
+    Future<Void> closed =
+        OriginDefinitionMerger.requiresReopen(entry.definition(), definition)
+            ? undeploy(entry)
+            : Future.succeededFuture();
+    return closed
+        .transform(_ -> entry.update(definition, entry.credentials(), 0))
+        .andThen(_ -> onStateChanged.run());
+  }
+
+  /// Closes an origin that was deleted from the file. Its files and catalog rows stay, so it can be
+  /// configured again. It is disabled first, so that its last event does not call it healthy.
+  private Future<Void> removeUnconfigured(String id) {
+    var entry = entries.get(id);
+    if (entry == null || !entry.isHostedHere()) {
+      return Future.succeededFuture();
+    }
+    if (entry.version() > 0) {
+      LOG.warn("Origin left the configuration file but has a runtime definition origin={}", id);
+      return Future.succeededFuture();
+    }
+    LOG.info("Closing an origin that left the configuration file origin={}", id);
+    return updateConfigured(entry, entry.definition().toBuilder().enabled(false).build())
+        .compose(_ -> remove(id));
+  }
+
+  /// Passes a reloaded configuration of the feature to current and future hosts.
+  public void reconfigureHosts(JsonObject reloaded) {
+    config = reloaded;
+    entries.values().forEach(entry -> entry.reconfigure(reloaded));
   }
 
   /// Deploys this node's origins. A runtime definition never fails startup, because it can only be
@@ -174,11 +284,7 @@ public final class OriginRegistry {
   /// Rejects a configuration file that exposes shards as user files or nests origins. An overlap
   /// between origins already in use only causes a warning.
   private void requireNoOverlap(
-      OriginRegistryEntry entry, StoredOrigins stored, Set<String> peerIds) {
-    var definition = entry.definition();
-    if (entry.version() > 0) {
-      return;
-    }
+      OriginDefinition definition, Collection<OriginDefinition> others, StoredOrigins stored) {
     var id = definition.id();
     boolean initialized = stored.initialized().contains(id);
     if (definition.holdsFiles() && initialized) {
@@ -187,11 +293,11 @@ public final class OriginRegistry {
               + id
               + " holds shards and cannot become a file origin. Drain and remove it first.");
     }
-    for (var other :
-        findOverlapping(definition, other -> !peerIds.contains(other.definition().id()))) {
+    for (var other : findOverlapping(definition, others.stream())) {
       var message = "%s overlaps %s".formatted(describe(definition), describe(other));
       if (definition.holdsFiles() ? !other.holdsFiles() : !initialized) {
-        throw conflict("Cannot start: " + message + ". Give each origin a separate location.");
+        throw conflict(
+            "Invalid configuration: " + message + ". Give each origin a separate location.");
       }
       LOG.warn("Overlapping origins will fail together detail=\"{}\"", message);
     }
@@ -209,8 +315,12 @@ public final class OriginRegistry {
   }
 
   /// @param initialized the ids of shard origins that have a catalog row and were not removed
-  private record StoredOrigins(
-      Set<String> initialized, Set<String> removed, List<DefinitionRow> rows, List<Drain> drains) {}
+  record StoredOrigins(
+      Set<String> initialized, Set<String> removed, List<DefinitionRow> rows, List<Drain> drains) {
+    boolean defines(String id) {
+      return rows.stream().anyMatch(row -> row.definition().id().equals(id));
+    }
+  }
 
   private Future<StoredOrigins> loadStored() {
     var bus = env.bus();
@@ -263,16 +373,20 @@ public final class OriginRegistry {
       existing = new OriginRegistryEntry(definition, row.version());
       entries.put(definition.id(), existing);
     } else if (existing.version() == 0) {
-      var differing = OriginDefinitionMerger.differences(existing.definition(), definition);
-      if (!differing.isEmpty()) {
-        LOG.warn(
-            "Runtime definition overrides the configuration file origin={} fields={}",
-            definition.id(),
-            differing);
-      }
+      warnIfOverridden(existing.definition(), definition);
     }
     var credentials = cipher.decrypt(definition.id(), row.wrappedSecrets());
     return existing.update(definition, credentials, row.version());
+  }
+
+  private static void warnIfOverridden(OriginDefinition fromConfigFile, OriginDefinition stored) {
+    var differing = OriginDefinitionMerger.differences(fromConfigFile, stored);
+    if (!differing.isEmpty()) {
+      LOG.warn(
+          "Runtime definition overrides the configuration file origin={} fields={}",
+          stored.id(),
+          differing);
+    }
   }
 
   private void applyStored(Drain drain) {
@@ -371,10 +485,7 @@ public final class OriginRegistry {
   private static boolean isRemoved(OriginRegistryEntry entry, StoredOrigins stored) {
     var definition = entry.definition();
     return stored.removed().contains(definition.id())
-        || (definition.holdsFiles()
-            && entry.version() > 0
-            && stored.rows().stream()
-                .noneMatch(row -> row.definition().id().equals(definition.id())));
+        || (definition.holdsFiles() && entry.version() > 0 && !stored.defines(definition.id()));
   }
 
   /// Opens a driver and deploys the host, unless the origin is disabled or another node owns it.
@@ -409,6 +520,7 @@ public final class OriginRegistry {
         .deployVerticle(host, new DeploymentOptions().setConfig(config))
         .onSuccess(deploymentId -> {
           entry.onDeployed(host, deploymentId);
+          entry.reconfigure(config);
           if (probeInterval != null) {
             entry.setProbeInterval(probeInterval);
           }
@@ -479,14 +591,16 @@ public final class OriginRegistry {
 
   /// Returns the other origins whose location equals, contains or is inside this one's.
   List<OriginDefinition> findOverlapping(OriginDefinition definition) {
-    return findOverlapping(definition, OriginRegistryEntry::isHostedHere);
+    return findOverlapping(
+        definition,
+        entries.values().stream()
+            .filter(entry -> entry.definition().kind().isShared() || entry.isHostedHere())
+            .map(OriginRegistryEntry::definition));
   }
 
-  private List<OriginDefinition> findOverlapping(
-      OriginDefinition definition, Predicate<OriginRegistryEntry> onThisNode) {
-    return entries.values().stream()
-        .filter(entry -> entry.definition().kind().isShared() || onThisNode.test(entry))
-        .map(OriginRegistryEntry::definition)
+  private static List<OriginDefinition> findOverlapping(
+      OriginDefinition definition, Stream<OriginDefinition> others) {
+    return others
         .filter(other ->
             !other.id().equals(definition.id()) && DriverFactory.overlaps(other, definition))
         .toList();

@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.origin.config.DriverFactory;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -29,6 +30,10 @@ final class OriginRegistryEntry {
   private @Nullable String owner;
   private @Nullable String zone;
   private boolean hostedHere;
+
+  /// Whether the directory has been consulted and names no owner.
+  private boolean unowned;
+
   private @Nullable OriginReport peerReport;
   private @Nullable OriginDefinition peerDefinition;
 
@@ -115,6 +120,7 @@ final class OriginRegistryEntry {
   }
 
   void clearOwner() {
+    unowned = true;
     owner = null;
     zone = null;
     hostedHere = false;
@@ -135,6 +141,12 @@ final class OriginRegistryEntry {
   void setProbeInterval(Duration interval) {
     if (host != null) {
       host.setProbeInterval(interval);
+    }
+  }
+
+  void reconfigure(JsonObject config) {
+    if (host != null) {
+      host.reconfigure(config);
     }
   }
 
@@ -261,7 +273,10 @@ final class OriginRegistryEntry {
     var failure = peerReport == null ? deployFailure : peerReport.startFailure();
     if (failure != null) {
       flags.add(OriginState.MISCONFIGURED);
-    } else if (definition.enabled() && !hostedHere && peerReport == null) {
+    } else if (definition.enabled()
+        && !hostedHere
+        && peerReport == null
+        && (owner != null || unowned)) {
       failure = owner == null ? "no node hosts the origin" : "node " + owner + " is not responding";
     }
     if (draining) {

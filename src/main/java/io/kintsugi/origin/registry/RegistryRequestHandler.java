@@ -32,7 +32,6 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.config.OriginDefinitionMerger;
@@ -151,7 +150,7 @@ public final class RegistryRequestHandler {
                     preflightCheck
                         .check(definition, driver)
                         .compose(_ -> registry.save(definition, request.credentials(), 0))
-                        .onFailure(_ -> closeQuietly(driver))
+                        .onFailure(_ -> preflightCheck.closeQuietly(driver))
                         .compose(version -> {
                           var entry = new OriginRegistryEntry(definition, version);
                           registry.add(entry);
@@ -162,7 +161,7 @@ public final class RegistryRequestHandler {
                           return entry
                               .update(definition, request.credentials(), version)
                               .compose(_ -> directory.adopt(id))
-                              .onFailure(_ -> closeQuietly(driver))
+                              .onFailure(_ -> preflightCheck.closeQuietly(driver))
                               .compose(_ -> deployIfOwned(entry, driver))
                               .onFailure(cause ->
                                   entry.onDeployFailed(KintsugiException.from(cause).text()));
@@ -175,20 +174,8 @@ public final class RegistryRequestHandler {
     if (entry.isHostedHere()) {
       return registry.deploy(entry, driver);
     }
-    closeQuietly(driver);
+    preflightCheck.closeQuietly(driver);
     return Future.succeededFuture();
-  }
-
-  private void closeQuietly(StorageDriver driver) {
-    env.compute(
-            () -> {
-              driver.close();
-              return true;
-            })
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to close driver error={}",
-                cause instanceof DriverException e ? e.error().describe() : cause.toString()));
   }
 
   private void requireNoOverlap(OriginDefinition definition) {
@@ -264,7 +251,7 @@ public final class RegistryRequestHandler {
             preflightCheck
                 .check(definition, driver)
                 .compose(_ -> registry.save(definition, credentials, entry.version()))
-                .onFailure(_ -> closeQuietly(driver))
+                .onFailure(_ -> preflightCheck.closeQuietly(driver))
                 .compose(version ->
                     registry
                         .undeploy(entry)
@@ -286,7 +273,7 @@ public final class RegistryRequestHandler {
     if (entry.definition().holdsFiles() && (registry.isConfigured(id) || entry.version() == 0)) {
       throw conflict(
           "Cannot remove origin " + id + ": it is defined in the configuration file",
-          "Remove it from the file and restart, or disable it with enabled=false.");
+          "Remove it from the file and reload, or disable it with enabled=false.");
     }
     // The disk of a node that is down reports no incarnation.
     boolean initialized =

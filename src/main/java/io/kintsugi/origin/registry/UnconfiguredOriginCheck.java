@@ -18,8 +18,8 @@ import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Detects at startup shard origins that the catalog uses but that are no longer defined, in the
-/// configuration file or at runtime.
+/// Detects at startup and on a reload shard origins that the catalog uses but that are no longer
+/// defined, in the configuration file or at runtime.
 final class UnconfiguredOriginCheck {
   private static final Logger LOG = LoggerFactory.getLogger(UnconfiguredOriginCheck.class);
 

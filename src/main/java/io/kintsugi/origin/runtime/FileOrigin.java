@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +43,7 @@ public final class FileOrigin extends AbstractOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(FileOrigin.class);
   private static final String NOT_PROBED = "not probed yet";
 
-  private final Duration probeTimeout;
+  private final Supplier<Duration> probeTimeout;
 
   private @Nullable String registeredRoot;
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
@@ -65,7 +66,7 @@ public final class FileOrigin extends AbstractOrigin {
     super(context, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
     pager = new DirectoryPager(driver, env::nanos);
-    probeTimeout = config.checkTimeout();
+    probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
 
   public SyncedDirectoryCache directories() {
@@ -151,7 +152,7 @@ public final class FileOrigin extends AbstractOrigin {
     var expectedRoot = registeredRoot;
     return probeExecutor
         .<FileOriginProbeResult>run(
-            probeTimeout, () -> FileOriginProbeResult.probe(driver, expectedRoot), _ -> {})
+            probeTimeout.get(), () -> FileOriginProbeResult.probe(driver, expectedRoot), _ -> {})
         .recover(cause ->
             Future.succeededFuture(
                 new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())));

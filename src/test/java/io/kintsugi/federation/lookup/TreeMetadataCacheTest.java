@@ -289,6 +289,8 @@ class TreeMetadataCacheTest {
     }
     cacheListing(keys.toArray(String[]::new));
     assertThat(listCached("", null, 1000)).isNotEmpty().hasSizeLessThan(100);
+    cache.setLimitBytes(0);
+    assertThat(listCached("", null, 1000)).isEmpty();
     cache = new TreeMetadataCache(InstantSource.fixed(AT), 0);
     cacheListing("a");
     assertThat(listCached("", null, 10)).isEmpty();
