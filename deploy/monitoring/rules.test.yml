@@ -112,6 +112,36 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_bucket_quota_used_ratio{job="kintsugi",instance="a",bucket="photos"}'
+        values: 0.81x89 0.8x30
+    alert_rule_test:
+      - {alertname: KintsugiBucketQuotaFilling, eval_time: 14m}
+      - alertname: KintsugiBucketQuotaFilling
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, bucket: photos}
+            exp_annotations:
+              summary: Bucket photos has used more than 80% of its quota
+              description: Delete objects, or raise the quota with kintsugi buckets set.
+      - {alertname: KintsugiBucketQuotaFilling, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_bucket_quota_used_ratio{job="kintsugi",instance="a",bucket="photos"}'
+        values: 0.96x89 0.95x30
+    alert_rule_test:
+      - {alertname: KintsugiBucketQuotaFull, eval_time: 4m}
+      - alertname: KintsugiBucketQuotaFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, bucket: photos}
+            exp_annotations:
+              summary: Bucket photos has used more than 95% of its quota
+              description: Delete objects, or raise the quota with kintsugi buckets set.
+      - {alertname: KintsugiBucketQuotaFull, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_heal_stalled{job="kintsugi",instance="a"}'
         values: 1x89 0x30
     alert_rule_test:

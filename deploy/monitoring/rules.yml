@@ -60,6 +60,22 @@ groups:
           summary: Origin {{ $labels.origin }} is more than 95% full
           description: Delete objects or add an origin.
 
+      - alert: KintsugiBucketQuotaFilling
+        expr: max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Bucket {{ $labels.bucket }} has used more than 80% of its quota
+          description: Delete objects, or raise the quota with kintsugi buckets set.
+
+      - alert: KintsugiBucketQuotaFull
+        expr: max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.95
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Bucket {{ $labels.bucket }} has used more than 95% of its quota
+          description: Delete objects, or raise the quota with kintsugi buckets set.
+
       - alert: KintsugiHealStalled
         expr: max by (job) (kintsugi_heal_stalled) == 1
         for: 30m

@@ -1,5 +1,5 @@
 tags:
-  - {name: buckets, description: Bucket settings and durability}
+  - {name: buckets, description: "Bucket settings, quotas and durability"}
 
 paths:
   /api/v1/buckets:
@@ -89,8 +89,32 @@ components:
           type: [string, "null"]
           enum: [Enabled, Suspended, null]
           description: Null if versioning was never enabled
+        quota:
+          type: [object, "null"]
+          description: Null if the bucket has no limits
+          properties:
+            max_bytes: {type: [integer, "null"]}
+            max_objects: {type: [integer, "null"]}
+          required: [max_bytes, max_objects]
+          additionalProperties: false
+        usage:
+          type: object
+          description: What counts towards the quota; changes do not affect the ETag
+          properties:
+            bytes:
+              type: integer
+              description: Size of all versions plus part_bytes, without parity
+            objects:
+              type: integer
+              description: Current and noncurrent versions, without delete markers
+            part_bytes:
+              type: integer
+              description: Size of the parts of incomplete multipart uploads
+          required: [bytes, objects, part_bytes]
+          additionalProperties: false
       required:
-        [name, layout, class, strategy, on_shortage, warning, created_at, version, versioning]
+        [name, layout, class, strategy, on_shortage, warning, created_at, version, versioning,
+         quota, usage]
       additionalProperties: false
 
     Buckets:
@@ -123,6 +147,19 @@ components:
           description: >-
             Enabled keeps overwritten and deleted objects; versioning can be suspended but not
             disabled
+        quota:
+          type: object
+          description: >-
+            Writes that would exceed a limit fail with QUOTA_EXCEEDED. An absent limit is kept.
+          properties:
+            max_bytes:
+              type: [integer, string]
+              description: A positive number of bytes, a size such as 500GB or 64MiB, or "none".
+            max_objects:
+              type: [integer, string]
+              pattern: "^none$"
+              description: A positive number, or "none".
+          additionalProperties: false
       additionalProperties: false
 
     BucketDeleted:

@@ -69,7 +69,7 @@ components:
           enum:
             [INVALID_REQUEST, VALIDATION_ERROR, AUTH_ERROR, FORBIDDEN, NOT_FOUND, CONFLICT,
              QUEUE_FULL, RATE_LIMIT_EXCEEDED, CORRUPT, INTERNAL_ERROR, RAFT_ERROR, UNAVAILABLE,
-             STORAGE_ERROR]
+             STORAGE_ERROR, QUOTA_EXCEEDED]
         message: {type: string}
         details:
           type: object

@@ -10,6 +10,9 @@ public enum FailureCode {
   VALIDATION_ERROR(400),
   AUTH_ERROR(401),
   FORBIDDEN(403),
+  /// A write does not fit into its bucket's quota. The details are `quota` (`bytes` or `objects`),
+  /// `limit` and `used`.
+  QUOTA_EXCEEDED(403),
   /// A bucket, key, upload, origin or other resource does not exist.
   NOT_FOUND(404),
   CONFLICT(409),

@@ -14,10 +14,8 @@ import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.VerificationStatus;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
-import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -88,7 +86,6 @@ final class ConditionCollector {
   private @Nullable List<OriginState> fileOrigins;
   private @Nullable List<NodeRow> nodes;
   private @Nullable FenceState fence;
-  private @Nullable Map<String, Instant> bucketCreationTimes;
 
   /// Null until the scan history has been read.
   private @Nullable Instant lastDeepScan;
@@ -125,12 +122,6 @@ final class ConditionCollector {
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
             .onComplete(
                 result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
-    poll(() ->
-        request(CatalogContract.LIST_BUCKETS, new ListBuckets())
-            .onSuccess(list ->
-                bucketCreationTimes =
-                    list.buckets().stream()
-                        .collect(Collectors.toMap(Bucket::name, Bucket::created))));
   }
 
   private void poll(Supplier<Future<?>> source) {
@@ -233,7 +224,31 @@ final class ConditionCollector {
     if (nodeNames != null && originIds != null) {
       resources.put(JobGauges.ID_LABEL, JobGauges.possibleIds(nodeNames, originIds));
     }
+    var buckets = collector.buckets();
+    if (buckets != null) {
+      resources.put("bucket", withQuota(buckets).map(Bucket::name).toList());
+    }
     return resources;
+  }
+
+  /// Only these buckets have series, because tenants can create any number of others.
+  private static Stream<Bucket> withQuota(List<Bucket> buckets) {
+    return buckets.stream().filter(bucket -> bucket.quota().hasLimit());
+  }
+
+  private static void collectQuota(Bucket bucket, GaugeSink sink) {
+    var labels = Map.of("bucket", bucket.name());
+    var quota = bucket.quota();
+    var usage = bucket.usage();
+    sink.accept(ConditionGauge.BUCKET_QUOTA_USED_RATIO, labels, quota.usedRatio(usage));
+    sink.accept(ConditionGauge.BUCKET_USED_BYTES, labels, (double) usage.bytes());
+    sink.accept(ConditionGauge.BUCKET_USED_OBJECTS, labels, (double) usage.objects());
+    if (quota.maxBytes() != null) {
+      sink.accept(ConditionGauge.BUCKET_QUOTA_BYTES, labels, quota.maxBytes().doubleValue());
+    }
+    if (quota.maxObjects() != null) {
+      sink.accept(ConditionGauge.BUCKET_QUOTA_OBJECTS, labels, quota.maxObjects().doubleValue());
+    }
   }
 
   void collect(GaugeSink sink) {
@@ -246,6 +261,8 @@ final class ConditionCollector {
         sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
       }
     }
+    withQuota(requireNonNullElse(collector.buckets(), List.of()))
+        .forEach(bucket -> collectQuota(bucket, sink));
     collectNodes(sink);
     if (fence != null) {
       sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
@@ -320,9 +337,12 @@ final class ConditionCollector {
 
   /// Data that has never been verified is no older than its bucket or the last deep scan.
   private void collectVerificationAge(DurabilityReport report, GaugeSink sink) {
-    if (bucketCreationTimes == null || lastDeepScan == null) {
+    var buckets = collector.buckets();
+    if (buckets == null || lastDeepScan == null) {
       return;
     }
+    var bucketCreationTimes =
+        buckets.stream().collect(Collectors.toMap(Bucket::name, Bucket::created));
     double oldestSeconds = 0;
     for (var bucket : report.buckets()) {
       if (bucket.objects() > 0) {

@@ -7,6 +7,12 @@ enum ConditionGauge {
   ORIGIN_UP("1 if the origin responds and its marker is valid"),
   ORIGIN_USED_RATIO("Used fraction of the origin's capacity"),
   ORIGIN_DEVICE_FAILING("1 if SMART data or kernel errors indicate a failing disk"),
+  BUCKET_QUOTA_USED_RATIO(
+      "Used fraction of the bucket's byte or object quota, whichever is higher"),
+  BUCKET_QUOTA_BYTES("Byte quota of the bucket"),
+  BUCKET_QUOTA_OBJECTS("Object quota of the bucket"),
+  BUCKET_USED_BYTES("Size of the versions and uploaded parts in a bucket with a quota"),
+  BUCKET_USED_OBJECTS("Object versions in a bucket with a quota"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
   NODE_UP("1 if the node is alive"),
   CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),

@@ -13,11 +13,15 @@ import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -86,6 +90,7 @@ final class MetricsCollector {
   private @Nullable String currentSource;
 
   private @Nullable DurabilityReport lastDurability;
+  private List<Bucket> lastBuckets = List.of();
   private boolean queueRefreshPending;
   private Duration queueRefreshDelay = MIN_QUEUE_REFRESH_DELAY;
 
@@ -104,6 +109,7 @@ final class MetricsCollector {
     bus.subscribe(HealContract.HEAL_ENDED.local(), _ -> scheduleQueueRefresh());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
     poll("durability", CatalogContract.GET_DURABILITY, new GetDurability(), this::recordDurability);
+    poll("buckets", CatalogContract.LIST_BUCKETS, new ListBuckets(), this::recordBuckets);
     poll("queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), this::recordHealQueue);
     poll("healing", HealContract.GET_HEAL_STATS, new GetHealStats(), this::recordHealStats);
     poll("origins", OriginContract.LIST_ORIGINS, new ListOrigins(), this::recordOrigins);
@@ -231,11 +237,16 @@ final class MetricsCollector {
     return origin.health() == HealthStatus.HEALTHY && origin.owned();
   }
 
+  private void recordBuckets(BucketList list) {
+    lastBuckets = list.buckets();
+    var total = lastBuckets.stream().map(Bucket::usage).reduce(BucketUsage.ZERO, BucketUsage::plus);
+    set(MetricDefinition.OBJECTS, total.objects());
+    set(MetricDefinition.BYTES, total.bytes() - total.partBytes());
+    set(MetricDefinition.BUCKETS, lastBuckets.size());
+  }
+
   private void recordDurability(DurabilityReport durability) {
     lastDurability = durability;
-    set(MetricDefinition.OBJECTS, durability.objects());
-    set(MetricDefinition.BYTES, durability.bytes());
-    set(MetricDefinition.BUCKETS, durability.buckets().size());
     long unreadable = 0;
     long withoutSpare = 0;
     for (var bucket : durability.buckets()) {
@@ -315,7 +326,12 @@ final class MetricsCollector {
 
   /// Returns the last durability report, or null while that source is unavailable.
   @Nullable DurabilityReport durability() {
-    return isKnown(MetricDefinition.OBJECTS) ? lastDurability : null;
+    return isKnown(MetricDefinition.OBJECTS_UNREADABLE) ? lastDurability : null;
+  }
+
+  /// Returns the buckets with their usage, or null while that source is unavailable.
+  @Nullable List<Bucket> buckets() {
+    return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
   }
 
   double[] sample() {

@@ -46,6 +46,8 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
@@ -332,8 +334,11 @@ class CatalogRebuildIT {
 
     private void changeBucket() {
       var layout = random.nextBoolean() ? new ErasureLayout(3, 2) : null;
+      var quota =
+          new QuotaChange(random.nextInt(3) * (1L << 40), random.nextBoolean() ? 9_000L : null);
       catalog.call(
-          UPDATE_BUCKET, new UpdateBucket("photos", layout, "critical", null, "refuse", null));
+          UPDATE_BUCKET,
+          new UpdateBucket("photos", layout, "critical", null, "refuse", null, null, quota));
     }
 
     /// Deletes a random version or delete marker.
@@ -595,6 +600,8 @@ class CatalogRebuildIT {
       }
       workload.run(CHANGES / 2);
       var rows = dumpTables(original);
+      var buckets = original.call(CatalogContract.LIST_BUCKETS, new ListBuckets());
+      assertThat(BucketUsageAudit.countMismatches(original)).isZero();
 
       fromChanges.call(BEGIN_REBUILD, new BeginRebuild(true));
       replay(fromChanges, changes(original, 0), new Random(seed));
@@ -611,6 +618,9 @@ class CatalogRebuildIT {
         assertThat(catalog.call(FINISH_REBUILD, new FinishRebuild()).seq()).isEqualTo(last);
         assertThat(dumpTables(catalog)).isEqualTo(rows);
         catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+        assertThat(catalog.call(CatalogContract.LIST_BUCKETS, new ListBuckets()))
+            .as("quotas and usage")
+            .isEqualTo(buckets);
         catalog.bus.handle(
             JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(last)));
         catalog.createBucket("after");
@@ -657,6 +667,9 @@ class CatalogRebuildIT {
       var abandoned = original.commitRequest(closedSession, "bbb", "there", WritePrecondition.NONE);
       original.call(CLOSE_SESSION, new CloseSession(closedSession));
       var last = original.commitRequest(openSession, "bbb", "there", WritePrecondition.NONE);
+      var tooSmall = new QuotaChange(1L, null);
+      original.call(
+          UPDATE_BUCKET, new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall));
       var below = original.openSession();
       var early = original.nextId(below);
       original.call(RENEW_SESSION, new RenewSession(below, 1_000_000));
@@ -685,6 +698,7 @@ class CatalogRebuildIT {
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
       assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE deleted_seq IS NULL"))
           .isEqualTo(1);
+      assertThat(BucketUsageAudit.countMismatches(rebuilt)).isZero();
     }
   }
 

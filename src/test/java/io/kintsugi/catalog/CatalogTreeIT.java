@@ -67,6 +67,16 @@ class CatalogTreeIT {
   }
 
   @Test
+  void treeRefusesAQuota() {
+    save(request(ConflictPolicy.PRIORITY));
+    var quota = new CatalogContract.QuotaChange(1L, null);
+    var change = new CatalogContract.UpdateBucket("b-1", null, null, null, null, null, null, quota);
+    var failure = catalog.expectFailure(CatalogContract.UPDATE_BUCKET, change);
+    assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
+    assertThat(failure.text()).contains("it is a tree");
+  }
+
+  @Test
   void treeIsCreatedUpdatedAndDropped() {
     var created = save(request(ConflictPolicy.PRIORITY));
     assertThat(created.version()).isEqualTo(1);

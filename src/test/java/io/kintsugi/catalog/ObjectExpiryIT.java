@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -51,6 +52,11 @@ class ObjectExpiryIT {
   @AfterAll
   static void stop() {
     catalog.close();
+  }
+
+  @AfterEach
+  void usageCountersMatchTheRows() {
+    assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
   }
 
   @BeforeEach

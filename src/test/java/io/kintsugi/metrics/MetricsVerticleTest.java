@@ -38,6 +38,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.Aggregation;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
@@ -59,6 +61,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostTree;
+import io.kintsugi.rest.RestBusStubs;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.vertx.core.Context;
@@ -114,6 +117,11 @@ class MetricsVerticleTest {
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> catalog(() -> new DurabilityReport(List.of(bucket), 2_500_000, 9_000, AT)));
+    var quota = new BucketQuota(10_000L, 10_000_000L);
+    var usage = new BucketUsage(2_500_000, 9_500, 500);
+    bus.handle(
+        CatalogContract.LIST_BUCKETS,
+        _ -> catalog(() -> new BucketList(List.of(RestBusStubs.bucket(quota, usage)))));
     bus.handle(CatalogHealContract.GET_HEAL_QUEUE, _ -> catalog(() -> queue));
     bus.handle(
         HealContract.GET_HEAL_STATS,
@@ -407,12 +415,14 @@ class MetricsVerticleTest {
     bus.handle(
         HealContract.STATUS,
         _ -> Future.succeededFuture(new SubsystemStatus("heal", RunState.STOPPED, AT, null)));
-    bus.handle(
-        CatalogContract.LIST_BUCKETS, _ -> Future.succeededFuture(new BucketList(List.of())));
     deploy();
     String[] expected = {
       "kintsugi_origin_up{node=\"node-1\",origin=\"disk-2\"} 0",
       "kintsugi_origin_used_ratio{node=\"node-1\",origin=\"disk-1\"} 0.6",
+      "kintsugi_bucket_quota_used_ratio{bucket=\"user-uploads\"} 0.95",
+      "kintsugi_bucket_quota_bytes{bucket=\"user-uploads\"} 10000",
+      "kintsugi_bucket_used_bytes{bucket=\"user-uploads\"} 9500",
+      "kintsugi_stored_bytes 9000",
       "kintsugi_service_up{service=\"heal\"} 1",
       "kintsugi_service_up{service=\"gc\"} 0",
       "kintsugi_service_up{service=\"cache\"} 0",

@@ -1,18 +1,26 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.alert.WebhookReceiver;
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.rest.OpenApiValidator;
+import io.kintsugi.s3.SignedForm;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -22,6 +30,10 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Runs the alert drills on a node with real, small file systems, through the CLI and REST API (D1,
 /// D2, D6). Each drill must cause one notification and one resolution.
@@ -103,6 +115,108 @@ class AlertsIT {
     Files.delete(filler);
     check(2);
     webhook.awaitAccepted("firing: " + title, "resolved: " + title);
+  }
+
+  @Test
+  @Tag("smoke")
+  void bucketQuotaRaisesAlertsAndRefusesEveryKindOfWrite() throws Exception {
+    var warning = "Bucket limited has used 85% of its quota";
+    var critical = "Bucket limited has used 97% of its quota";
+    cli("buckets add limited --quota 100kB --quota-objects 10");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("limited", "a", new byte[85_000]);
+      webhook.awaitAccepted("firing: " + warning);
+      assertThat(cli("buckets list").out()).contains("1 of 10 (10%)", "85.0 kB of 100.0 kB (85%)");
+      assertWritesAreRefused(store, "limited");
+      store.client().deleteObject(b -> b.bucket("limited").key("a"));
+      webhook.awaitAccepted("firing: " + warning, "resolved: " + warning);
+
+      webhook.requests.clear();
+      store.put("limited", "a", new byte[97_000]);
+      webhook.awaitAccepted("firing: " + critical);
+      assertThat(cli("buckets show limited").out())
+          .containsPattern("usage.bytes +97.0 kB")
+          .containsPattern("quota.max_bytes +100.0 kB");
+      cli("buckets set limited --quota none --quota-objects none");
+      webhook.awaitAccepted("firing: " + critical, "resolved: " + critical);
+      store.put("limited", "b", new byte[20_000]);
+      for (var key : List.of("a", "b")) {
+        store.client().deleteObject(b -> b.bucket("limited").key(key));
+      }
+    }
+    cli("buckets remove limited");
+  }
+
+  /// The bucket holds the object `a` and has room for less than 20 kB.
+  private static void assertWritesAreRefused(NodeS3Client store, String bucket) throws Exception {
+    var s3 = store.client();
+    var body = new byte[20_000];
+    var upload = s3.createMultipartUpload(b -> b.bucket(bucket).key("b")).uploadId();
+    List<ThrowingCallable> writes =
+        List.of(
+            () -> store.put(bucket, "b", body),
+            () ->
+                s3.copyObject(b ->
+                    b.sourceBucket(bucket)
+                        .sourceKey("a")
+                        .destinationBucket(bucket)
+                        .destinationKey("b")),
+            () ->
+                s3.uploadPart(
+                    b -> b.bucket(bucket).key("b").uploadId(upload).partNumber(1),
+                    RequestBody.fromBytes(body)),
+            () ->
+                s3.uploadPartCopy(b ->
+                    b.sourceBucket(bucket)
+                        .sourceKey("a")
+                        .destinationBucket(bucket)
+                        .destinationKey("b")
+                        .uploadId(upload)
+                        .partNumber(1)));
+    for (var write : writes) {
+      assertThatThrownBy(write)
+          .isInstanceOfSatisfying(
+              S3Exception.class,
+              e ->
+                  assertThat(e.statusCode() + " " + e.awsErrorDetails().errorCode())
+                      .isEqualTo("403 QuotaExceeded"))
+          .hasMessageContaining("85000 of its quota of 100000 bytes");
+    }
+    var url = RawPutRequest.presignUrl(node.s3Url(), bucket, "b");
+    try (var withoutBody = RawPutRequest.open(url, "1000000000")) {
+      assertThat(withoutBody.readResponse()).contains("<Code>QuotaExceeded</Code>");
+    }
+    var form =
+        HttpRequest.newBuilder(URI.create(node.s3Url() + "/" + bucket))
+            .header("Content-Type", SignedForm.CONTENT_TYPE)
+            .POST(
+                BodyPublishers.ofByteArray(
+                    SignedForm.body(SignedForm.fields(bucket, "b", ""), body)));
+    try (var http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+      assertThat(http.send(form.build(), BodyHandlers.ofString()).body())
+          .contains("<Code>QuotaExceeded</Code>");
+    }
+    var content = "/api/v1/buckets/" + bucket + "/content?key=b";
+    assertThat(node.rest().expectError("PUT", content, "x".repeat(body.length), 403))
+        .contains("QUOTA_EXCEEDED");
+  }
+
+  @Test
+  void ownerCannotDropAQuotaByDeletingTheBucket() throws Exception {
+    cli("buckets add rented --quota-objects 10");
+    cli("users add tenant");
+    var key =
+        node.rest().post("/api/v1/keys", "{\"user\":\"tenant\",\"grants\":{\"rented\":\"owner\"}}");
+    var credentials =
+        AwsBasicCredentials.create(
+            key.path("access_key").asText(), key.path("secret_key").asText());
+    try (var tenant =
+        new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials))) {
+      assertThatThrownBy(() -> tenant.client().deleteBucket(b -> b.bucket("rented")))
+          .hasMessageContaining("it has a quota");
+      cli("buckets set rented --quota-objects none");
+      tenant.client().deleteBucket(b -> b.bucket("rented"));
+    }
   }
 
   @Test

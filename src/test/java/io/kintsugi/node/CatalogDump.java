@@ -2,6 +2,7 @@ package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.catalog.BucketUsageAudit;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -30,6 +31,7 @@ record CatalogDump(List<String> changes, Map<String, List<String>> rows) {
 
   static CatalogDump capture(Path data) throws Exception {
     var catalog = new NodeDatabase(data);
+    assertThat(catalog.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
     var rows = new TreeMap<String, List<String>>();
     rows.put("bucket", read(catalog, "bucket", NO_KEY, ""));
     rows.put("bucket_document", read(catalog, "bucket_document", NO_KEY, ""));

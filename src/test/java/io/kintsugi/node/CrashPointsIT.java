@@ -3,6 +3,7 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.catalog.BucketUsageAudit;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.node.CrashCase.Workload;
 import io.kintsugi.sql.TestPostgres;
@@ -237,6 +238,9 @@ class CrashPointsIT {
       assertThat(expected.findMismatches(store)).as("objects after %s", crashCase).isEmpty();
     }
     assertThat(node.rest().deepScanIssues()).as("deep scan issues after %s", crashCase).isEmpty();
+    assertThat(new NodeDatabase(data).query(BucketUsageAudit.MISMATCHES))
+        .as("usage counters after %s", crashCase)
+        .isEmpty();
     var audit = OriginFileAudit.run(data, crashedAt, rebuilt);
     assertThat(audit.leakedFiles()).as("leaked files after %s", crashCase).isEmpty();
     return audit.orphans();

@@ -52,6 +52,7 @@ class MonitoringFilesIT {
       store.put("photos", "one", new byte[1000]);
       store.get("photos", "one");
     }
+    node.rest().put("/api/v1/buckets/photos", "{\"quota\": {\"max_bytes\": \"1GB\"}}");
     node.rest().get("/api/v1/monitoring/metrics");
     await()
         .atMost(TIMEOUT)

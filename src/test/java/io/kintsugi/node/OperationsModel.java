@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.catalog.BucketUsageAudit;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.node.ExpectedObjects.Content;
 import io.kintsugi.sql.TestPostgres;
@@ -350,6 +351,7 @@ final class OperationsModel implements AutoCloseable {
             .isEqualTo(bucket.layout);
       }
     }
+    assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
     assertThat(rest.get(ORIGINS).path("origins").findValuesAsText("id"))
         .containsExactlyInAnyOrderElementsOf(currentOrigins());
   }

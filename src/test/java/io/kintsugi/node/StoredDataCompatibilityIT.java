@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.kintsugi.catalog.BucketUsageAudit;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.SchemaMigrator;
 import io.kintsugi.sql.TestPostgres;
@@ -111,6 +112,8 @@ class StoredDataCompatibilityIT {
             .containsExactlyInAnyOrderElementsOf(selectAll(original, table));
       }
       softly.assertAll();
+      assertThat(select(original, BucketUsageAudit.MISMATCHES)).as("migrated usage").isEmpty();
+      assertThat(select(rebuilt, BucketUsageAudit.MISMATCHES)).as("rebuilt usage").isEmpty();
       // Deleting garbage is not journaled, so replay also lists shards that are already gone.
       assertThat(selectAll(rebuilt, "garbage_shard"))
           .containsAll(selectAll(original, "garbage_shard"));
@@ -139,7 +142,13 @@ class StoredDataCompatibilityIT {
 
   private static List<String> selectAll(PgConnectionConfig database, String table)
       throws SQLException {
-    var query = "SELECT to_jsonb(r) - '%s'::text[] FROM %s r".formatted(UNJOURNALED_COLUMNS, table);
+    return select(
+        database,
+        "SELECT to_jsonb(r) - '%s'::text[] FROM %s r".formatted(UNJOURNALED_COLUMNS, table));
+  }
+
+  private static List<String> select(PgConnectionConfig database, String query)
+      throws SQLException {
     try (var connection = connect(database);
         var statement = connection.createStatement();
         var result = statement.executeQuery(query)) {

@@ -75,6 +75,8 @@ import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
@@ -557,6 +559,10 @@ public final class RestBusStubs {
   }
 
   public static Bucket bucket() {
+    return bucket(BucketQuota.NONE, BucketUsage.ZERO);
+  }
+
+  public static Bucket bucket(BucketQuota quota, BucketUsage usage) {
     return new Bucket(
         "user-uploads",
         new ErasureLayout(6, 2),
@@ -565,7 +571,10 @@ public final class RestBusStubs {
         "degrade",
         null,
         AT,
-        7);
+        7,
+        null,
+        quota,
+        usage);
   }
 
   private void stubTrees() {

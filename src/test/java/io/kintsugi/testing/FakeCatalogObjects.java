@@ -33,6 +33,8 @@ import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -239,7 +241,9 @@ public final class FakeCatalogObjects {
         null,
         bucket.created(),
         bucket.version(),
-        bucket.versioning());
+        bucket.versioning(),
+        BucketQuota.NONE,
+        BucketUsage.ZERO);
   }
 
   private synchronized BucketList buckets() {

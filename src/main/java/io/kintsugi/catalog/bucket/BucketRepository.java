@@ -3,6 +3,7 @@ package io.kintsugi.catalog.bucket;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
+import io.kintsugi.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -20,8 +21,10 @@ import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -47,10 +50,12 @@ import org.jspecify.annotations.Nullable;
 /// Creates, reads, updates and deletes buckets.
 public final class BucketRepository {
   private static final String COLUMNS =
-      "name, k, m, class, strategy, on_shortage, created, version, versioning, region";
+      "name, k, m, class, strategy, on_shortage, created, version, versioning, region, "
+          + BucketUsageCounters.COLUMNS;
 
   /// The change log payload for a created or updated bucket.
   ///
+  /// @param quota null if there is none, as in every created bucket
   /// @param documents the initial documents of a created bucket
   public record BucketChange(
       String name,
@@ -62,6 +67,7 @@ public final class BucketRepository {
       Instant created,
       long version,
       @Nullable String versioning,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BucketQuota quota,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
           Map<BucketDocumentKind, String> documents) {}
 
@@ -166,12 +172,17 @@ public final class BucketRepository {
   public Future<Bucket> update(UpdateBucket request) {
     BucketValidator.requireValidUpdate(request);
     var layout = request.layout();
+    var quota = request.quota();
     // A versioning change waits for running commits, so that no version is overwritten under the
     // old mode after the response.
     var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(tx, "SELECT version FROM bucket WHERE name = $1 " + lock, request.name())
+          .compose(rows ->
+              rows.size() == 0 && quota != null
+                  ? rejectQuotaOnTree(tx, request.name()).map(rows)
+                  : Future.succeededFuture(rows))
           .compose(rows ->
               VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
                   ? BucketDocumentRepository.requireSuspendable(tx, request.name()).map(rows)
@@ -183,7 +194,9 @@ public final class BucketRepository {
                 "UPDATE bucket SET k = coalesce($2, k), m = coalesce($3, m),"
                     + " class = coalesce($4, class), strategy = coalesce($5, strategy),"
                     + " on_shortage = coalesce($6, on_shortage),"
-                    + " versioning = coalesce($7, versioning), version = version + 1"
+                    + " versioning = coalesce($7, versioning), version = version + 1,"
+                    + " quota_bytes = nullif(coalesce($8, quota_bytes), $10),"
+                    + " quota_objects = nullif(coalesce($9, quota_objects), $10)"
                     + " WHERE name = $1 RETURNING "
                     + COLUMNS,
                 request.name(),
@@ -192,12 +205,29 @@ public final class BucketRepository {
                 request.bucketClass(),
                 Objects.toString(request.strategy(), null),
                 request.onShortage(),
-                request.versioning());
+                request.versioning(),
+                quota == null ? null : quota.maxBytes(),
+                quota == null ? null : quota.maxObjects(),
+                QuotaChange.NO_LIMIT);
           })
           .compose(rows ->
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);
     });
+  }
+
+  private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
+    return Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.invalid(
+                "Cannot set a quota on "
+                    + name
+                    + ": it is a tree, whose files can change outside Kintsugi. Use the quotas of"
+                    + " its origins' file systems.");
+          }
+          return rows;
+        });
   }
 
   /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
@@ -239,6 +269,7 @@ public final class BucketRepository {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, request);
                 return sequencer.append(tx);
               })
+              .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
               .map(_ -> new EmptyResponse());
         });
   }
@@ -254,7 +285,9 @@ public final class BucketRepository {
         BucketValidator.layoutWarning(layout),
         row.getOffsetDateTime("created").toInstant(),
         row.getLong("version"),
-        row.getString("versioning"));
+        row.getString("versioning"),
+        BucketUsageCounters.toQuota(row),
+        BucketUsageCounters.toUsage(row));
   }
 
   private static Future<Row> logChange(
@@ -273,6 +306,7 @@ public final class BucketRepository {
                 bucket.created(),
                 bucket.version(),
                 bucket.versioning(),
+                bucket.quota().hasLimit() ? bucket.quota() : null,
                 documents))
         .map(_ -> row);
   }

@@ -70,6 +70,14 @@ public final class BucketValidator {
     if (update.onShortage() != null) {
       requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
     }
+    var quota = update.quota();
+    if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
+      throw CatalogErrors.invalid("A quota must not be negative");
+    }
+  }
+
+  private static boolean isNegative(@Nullable Long limit) {
+    return limit != null && limit < 0;
   }
 
   private static void requireOneOf(String field, String value, Set<String> allowed) {

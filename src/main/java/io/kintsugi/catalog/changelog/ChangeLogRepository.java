@@ -152,7 +152,7 @@ public final class ChangeLogRepository {
   public Future<CommitResult> failAfterJournal(Throwable cause) {
     var failure = KintsugiException.from(cause);
     return switch (failure.code()) {
-      case PRECONDITION_FAILED, CONFLICT, NOT_FOUND ->
+      case PRECONDITION_FAILED, CONFLICT, NOT_FOUND, QUOTA_EXCEEDED ->
           awaitJournal(new EmptyResponse())
               .compose(_ -> Future.<CommitResult>failedFuture(failure));
       default -> Future.failedFuture(failure);

@@ -10,6 +10,7 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -23,7 +24,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /// Collects the changes of one transaction and appends them to the change log, together with the
-/// version rows that carry their sequence numbers.
+/// version rows that carry their sequence numbers and the resulting bucket usage.
 ///
 /// Appending locks the global sequence counter until COMMIT, which makes sequence order equal
 /// commit order. It must therefore be the transaction's last statement.
@@ -71,6 +72,7 @@ public final class ChangeSequencer {
       new UnnestParameters(
           ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT, TEXT);
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
+  private final BucketUsageCounters usage = new BucketUsageCounters();
   private boolean dataWritten;
 
   /// A version or delete marker to insert.
@@ -94,6 +96,9 @@ public final class ChangeSequencer {
   public void addVersion(NewVersion newVersion) {
     dataWritten |= !newVersion.marker();
     var info = newVersion.info();
+    if (!newVersion.marker()) {
+      usage.add(newVersion.bucketId(), BucketUsage.ofVersion(info.sizeBytes()));
+    }
     newVersions.add(
         newVersion.versionId(),
         newVersion.bucketId(),
@@ -116,6 +121,12 @@ public final class ChangeSequencer {
 
   public void deleteVersion(UUID versionId) {
     deletedVersions.add(versionId, changes.size());
+    usage.subtractVersion(versionId);
+  }
+
+  /// Counts a part that the transaction has inserted, or with a negative size, deleted.
+  public void countPart(int bucketId, long sizeBytes) {
+    usage.add(bucketId, BucketUsage.ofPart(sizeBytes));
   }
 
   /// Marks the catalog as containing data, for changes that add segments but no version.
@@ -127,14 +138,16 @@ public final class ChangeSequencer {
     return changes.isEmpty();
   }
 
-  /// Writes the changes and returns the sequence number that precedes the first one.
+  /// Writes the changes and returns the sequence number that precedes the first one. Fails with
+  /// QUOTA_EXCEEDED if they make a bucket grow beyond its quota.
   public Future<Long> append(SqlConnection connection) {
     var values = newVersions.values(changes.values(changes.size(), dataWritten));
     var rows =
         deletedVersions.isEmpty()
             ? Database.run(connection, SQL, values)
             : Database.run(connection, SQL_WITH_DELETIONS, deletedVersions.values(values));
-    return rows.map(result -> result.iterator().next().getLong(0));
+    var counted = usage.apply(connection);
+    return rows.compose(result -> counted.map(result.iterator().next().getLong(0)));
   }
 
   public static String toSortedJson(Map<String, String> entries) {

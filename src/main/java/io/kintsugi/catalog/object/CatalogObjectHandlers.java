@@ -40,6 +40,8 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
     dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
     dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);
+    dispatcher.handle(
+        CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups())::check);
     var commits = new CommitBatcher(databases.commits(), commitQueue, env);
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
@@ -57,7 +59,6 @@ public final class CatalogObjectHandlers {
         new ObjectDeleter(databases.general(), dispatcher.env())::delete);
     var listing = new ObjectListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
-    dispatcher.handle(CatalogContract.COUNT_OBJECTS, CHECK_FENCE, listing::count);
     dispatcher.handle(
         CatalogContract.LIST_VERSIONS,
         CHECK_FENCE,

@@ -15,6 +15,7 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,8 @@ public final class CommitBatcher {
 
     record Rejected(KintsugiException failure) implements Outcome {}
 
-    /// A concurrent transaction created the key; the commit joins the next batch.
+    /// A concurrent transaction created the key or used up the quota; the commit joins the next
+    /// batch.
     record Retry() implements Outcome {}
   }
 
@@ -133,8 +135,12 @@ public final class CommitBatcher {
             new CommitTransaction(batch.stream().map(m -> m.request).toList())
                 .run(tx)
                 .onSuccess(_ -> CrashPoint.OBJECT_COMMITTING.hit()))
+        .onSuccess(_ -> CrashPoint.OBJECT_COMMITTED.hit())
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.QUOTA_EXCEEDED)
+                ? Future.succeededFuture(Collections.nCopies(batch.size(), new Outcome.Retry()))
+                : Future.failedFuture(cause))
         .<Void>map(outcomes -> {
-          CrashPoint.OBJECT_COMMITTED.hit();
           for (int i = 0; i < batch.size(); i++) {
             complete(batch.get(i), outcomes.get(i), watermark);
           }
@@ -173,7 +179,7 @@ public final class CommitBatcher {
           commit.promise.fail(
               KintsugiException.of(
                   FailureCode.UNAVAILABLE,
-                  "Too many concurrent writes to the same key. Try again."));
+                  "Too many concurrent writes to the same key or bucket. Try again."));
         } else {
           pending.addFirst(commit);
         }

@@ -53,6 +53,7 @@ public final class CommitTransaction {
   private final Map<BucketKey, VersionRef> noncurrentNulls = new HashMap<>();
   private final Map<UUID, ExistingVersion> existingVersions = new HashMap<>();
   private final Set<ShardLocation> markedForDeletion = new HashSet<>();
+  private final QuotaAdmission quotas = new QuotaAdmission();
 
   /// The change log payload for a committed object.
   ///
@@ -85,6 +86,7 @@ public final class CommitTransaction {
     var headRows =
         Database.run(
             tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(keys(requests)));
+    var usage = quotas.load(tx, requests);
     var versionIds = requests.stream().map(m -> SqlIds.uuid(m.versionId())).toArray(UUID[]::new);
     var existingRows = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) versionIds);
     var markedLocations =
@@ -93,7 +95,7 @@ public final class CommitTransaction {
             requests.stream()
                 .flatMap(m -> m.segments().stream())
                 .flatMap(s -> s.locations().stream()));
-    return Future.all(sessionRows, bucketRows, headRows, existingRows, markedLocations)
+    return Future.all(sessionRows, bucketRows, headRows, usage, existingRows, markedLocations)
         .compose(_ -> {
           sessionRows.result().forEach(row -> lowWatermarks.put(row.getString(0), row.getLong(1)));
           buckets.putAll(bucketRows.result());
@@ -159,7 +161,7 @@ public final class CommitTransaction {
                 segment -> segment.locations().stream().anyMatch(markedForDeletion::contains));
     return inMarkedPack && !(decision instanceof AlreadyCommitted)
         ? new Rejected(PackDeletionFence.packMarkedForDeletion())
-        : decision;
+        : quotas.admit(request, state, decision);
   }
 
   /// A commit whose key was inserted concurrently becomes [Raced].

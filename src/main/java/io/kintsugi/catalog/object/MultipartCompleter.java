@@ -283,10 +283,11 @@ public final class MultipartCompleter {
     var partPositions = partPositions(parts, newVersion.info());
     var superseded =
         transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
+    var sequencer = collectChanges(locked, transition, newVersion);
     return setHead(tx, replaces, newVersion)
         .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
         .compose(_ -> Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId)))
-        .compose(_ -> MultipartUploadRepository.removeParts(tx, locked.uploadId()))
+        .compose(_ -> MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId()))
         .compose(ids -> {
           var deleted = new ArrayList<>(ids);
           parts.forEach(part -> deleted.remove(part.partId()));
@@ -303,7 +304,7 @@ public final class MultipartCompleter {
                 checksumsToKeep(
                     newVersion.info(),
                     parts.stream().map(part -> BodyChecksum.encode(part.checksum())))))
-        .compose(_ -> collectChanges(locked, transition, newVersion).append(tx))
+        .compose(_ -> sequencer.append(tx))
         .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTING.hit())
         .map(baseSeq ->
             new CommitResult(

@@ -63,6 +63,10 @@ public final class MultipartUploadRepository {
           + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
           + " ORDER BY u.key, u.upload_id LIMIT $6";
 
+  private static final String RETURNING_PARTS =
+      " RETURNING part_id, size_bytes,"
+          + " (SELECT bucket_id FROM upload u WHERE u.upload_id = p.upload_id)";
+
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
   private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
@@ -250,14 +254,15 @@ public final class MultipartUploadRepository {
     segments.add(partId, request.segments());
     var missed = new MissedShardEnqueuer();
     missed.add(bucketId, request.segments());
-    return deletePreviousPart(tx, uploadId, request.number())
+    var sequencer = new ChangeSequencer();
+    return deletePreviousPart(tx, sequencer, uploadId, request.number())
         .compose(replacedIds -> DeadSegmentMarker.markDead(tx, replacedIds))
         .compose(_ -> insertPart(tx, request, uploadId, partId))
         .compose(part ->
             Future.all(segments.insert(tx), missed.insert(tx))
                 .compose(_ -> {
-                  var sequencer = new ChangeSequencer();
                   sequencer.addChange(ChangeKind.PART_COMMITTED, request);
+                  sequencer.countPart(bucketId, request.sizeBytes());
                   sequencer.markDataWritten();
                   return sequencer.append(tx);
                 })
@@ -270,12 +275,8 @@ public final class MultipartUploadRepository {
   /// Returns only the part this transaction deleted, so concurrent writers of the same number never
   /// mark each other's segments dead by mistake.
   private static Future<List<UUID>> deletePreviousPart(
-      SqlConnection tx, UUID uploadId, int number) {
-    return deleteParts(
-        tx,
-        "DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id",
-        uploadId,
-        number);
+      SqlConnection tx, ChangeSequencer sequencer, UUID uploadId, int number) {
+    return deleteParts(tx, sequencer, "upload_id = $1 AND number = $2", uploadId, number);
   }
 
   /// Retries the transaction if a concurrent writer inserted the part first.
@@ -318,10 +319,12 @@ public final class MultipartUploadRepository {
 
   private static Future<EmptyResponse> abortLocked(
       SqlConnection tx, UUID uploadId, AbortUpload request) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(ChangeKind.UPLOAD_ABORTED, request);
     return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
-        .compose(_ -> removeParts(tx, uploadId))
+        .compose(_ -> removeParts(tx, sequencer, uploadId))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
-        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_ABORTED, request))
+        .compose(_ -> sequencer.append(tx))
         .map(_ -> new EmptyResponse());
   }
 
@@ -362,18 +365,24 @@ public final class MultipartUploadRepository {
           ChangeKind.UPLOAD_ABORTED, new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
     }
     return deleteParts(
-            tx,
-            "DELETE FROM part WHERE upload_id = ANY($1::uuid[]) RETURNING part_id",
-            (Object) ids.toArray(UUID[]::new))
+            tx, sequencer, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
   }
 
-  static Future<List<UUID>> removeParts(SqlConnection tx, UUID uploadId) {
-    return deleteParts(tx, "DELETE FROM part WHERE upload_id = $1 RETURNING part_id", uploadId);
+  static Future<List<UUID>> removeParts(
+      SqlConnection tx, ChangeSequencer sequencer, UUID uploadId) {
+    return deleteParts(tx, sequencer, "upload_id = $1", uploadId);
   }
 
-  private static Future<List<UUID>> deleteParts(SqlConnection tx, String sql, Object... values) {
-    return Database.run(tx, sql, values).map(SqlRows::uuids);
+  /// Deletes the parts that meet an SQL condition, subtracts them from their bucket's usage and
+  /// returns their ids.
+  private static Future<List<UUID>> deleteParts(
+      SqlConnection tx, ChangeSequencer sequencer, String condition, Object... values) {
+    return Database.run(tx, "DELETE FROM part p WHERE " + condition + RETURNING_PARTS, values)
+        .map(rows -> {
+          rows.forEach(row -> sequencer.countPart(row.getInteger(2), -row.getLong(1)));
+          return SqlRows.uuids(rows);
+        });
   }
 
   static UUID parseId(String uploadId) {

@@ -4,10 +4,8 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.common.Utf8Order;
-import io.kintsugi.contract.catalog.CatalogContract.CountObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
-import io.kintsugi.contract.catalog.CatalogContract.ObjectCount;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -71,10 +69,6 @@ public final class ObjectListQuery {
         FROM walk ORDER BY n
       """;
 
-  private static final String COUNT =
-      "SELECT (SELECT count(*) FROM object o WHERE o.bucket_id = b.bucket_id AND NOT o.marker)"
-          + " FROM bucket b WHERE b.name = $1";
-
   private final Database db;
 
   public ObjectListQuery(Database db) {
@@ -94,16 +88,6 @@ public final class ObjectListQuery {
           return request.max() == 0
               ? Future.succeededFuture(new ObjectPage(List.of(), List.of(), null))
               : queryPage(request);
-        });
-  }
-
-  public Future<ObjectCount> count(CountObjects request) {
-    return db.query(COUNT, request.bucket())
-        .map(rows -> {
-          if (rows.size() == 0) {
-            throw CatalogErrors.bucketNotFound(request.bucket());
-          }
-          return new ObjectCount(rows.iterator().next().getLong(0));
         });
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.recovery;
 
+import io.kintsugi.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -48,7 +49,7 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                origin_definition, bucket_document,
                origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
-               heal_request, heal_request_task, tree_object
+               heal_request, heal_request_task, tree_object, bucket_usage
       RESTART IDENTITY CASCADE
       """;
 
@@ -237,6 +238,7 @@ public final class CatalogRebuildRepository {
             tx ->
                 Future.all(
                     Database.run(tx, CLOSE_SESSIONS),
+                    BucketUsageCounters.recount(tx),
                     Database.run(tx, ENQUEUE_MISSED_SHARDS),
                     Database.run(tx, RESET_BUCKET_SEQUENCE),
                     Database.run(tx, TRUNCATE_BEFORE_GAP),

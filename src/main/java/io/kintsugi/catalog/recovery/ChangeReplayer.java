@@ -45,6 +45,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -59,6 +60,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -262,9 +264,10 @@ public final class ChangeReplayer {
   }
 
   private Future<?> updateBucket(BucketRepository.BucketChange bucket) {
+    var quota = Objects.requireNonNullElse(bucket.quota(), BucketQuota.NONE);
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
-            + " version = $7, versioning = $8 WHERE name = $1",
+            + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10 WHERE name = $1",
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),
@@ -272,7 +275,9 @@ public final class ChangeReplayer {
         bucket.strategy().label(),
         bucket.onShortage(),
         bucket.version(),
-        bucket.versioning());
+        bucket.versioning(),
+        quota.maxBytes(),
+        quota.maxObjects());
   }
 
   private Future<?> addDeleteMarker(Change change, DeletePlan.DeleteMarkerAdded marker) {

@@ -5,8 +5,10 @@ import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.cli.output.UnitFormat;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,7 +31,7 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     return printBuckets(data, data.path("buckets"));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a bucket.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows a bucket's usage and settings.")
   int show(@Parameters(paramLabel = "BUCKET") String name) {
     return printFields(api().get(bucketPath(name)));
   }
@@ -53,7 +55,13 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
   int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
     var body = settings.toJson();
     // A mistyped name must not create a bucket.
-    api().get(bucketPath(name));
+    try {
+      api().get(bucketPath(name));
+    } catch (CliException e) {
+      throw e.code().equals("NOT_FOUND") && body.has("quota")
+          ? new CliException(e.code(), e.getMessage() + ". Only buckets have quotas, trees do not.")
+          : e;
+    }
     return put(name, body);
   }
 
@@ -72,10 +80,14 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
   }
 
   private int printBuckets(JsonNode data, Iterable<JsonNode> buckets) {
-    var table = new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
+    var table =
+        new TextTable(
+            "BUCKET", "OBJECTS", "SIZE", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
     for (var bucket : buckets) {
       table.row(
           bucket.path("name").asText(),
+          formatObjects(bucket),
+          formatSize(bucket),
           formatLayout(bucket.path("layout")),
           bucket.path("class").asText("-"),
           bucket.path("strategy").asText("-"),
@@ -83,6 +95,25 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
           bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
     }
     return printTable(data, table, "No buckets. Create one with 'buckets add'.");
+  }
+
+  private static String formatObjects(JsonNode bucket) {
+    return formatUsage(
+        bucket.at("/usage/objects"), bucket.at("/quota/max_objects"), Long::toString);
+  }
+
+  private static String formatSize(JsonNode bucket) {
+    return formatUsage(bucket.at("/usage/bytes"), bucket.at("/quota/max_bytes"), UnitFormat::bytes);
+  }
+
+  /// Formats usage as `8.0 GB`, or as `8.0 GB of 10.0 GB (80%)` if there is a limit.
+  private static String formatUsage(JsonNode used, JsonNode limit, LongFunction<String> format) {
+    var text = format.apply(used.asLong());
+    if (!limit.isNumber()) {
+      return text;
+    }
+    long percent = (long) (100 * used.asDouble() / limit.asDouble());
+    return text + " of " + format.apply(limit.asLong()) + " (" + percent + "%)";
   }
 
   /// The options of `add` and `set`.
@@ -110,6 +141,18 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
             "When too few origins are available: degrade (use fewer data shards) or refuse.")
     private @Nullable String onShortage;
 
+    @Option(
+        names = "--quota",
+        paramLabel = "SIZE",
+        description = "Limit on the size of all versions, such as 500GB or 2TiB, or 'none'.")
+    private @Nullable String quotaBytes;
+
+    @Option(
+        names = "--quota-objects",
+        paramLabel = "COUNT",
+        description = "Limit on the number of object versions, or 'none'.")
+    private @Nullable String quotaObjects;
+
     JsonNode toJson() {
       var body = AdminApiClient.object();
       if (layout != null) {
@@ -133,6 +176,20 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
       }
       if (onShortage != null) {
         body.put("on_shortage", onShortage);
+      }
+      if (quotaBytes != null) {
+        body.withObjectProperty("quota").put("max_bytes", quotaBytes);
+      }
+      if (quotaObjects != null) {
+        var quota = body.withObjectProperty("quota");
+        if (quotaObjects.equals("none")) {
+          quota.put("max_objects", quotaObjects);
+        } else if (quotaObjects.matches("\\d{1,18}")) {
+          quota.put("max_objects", Long.parseLong(quotaObjects));
+        } else {
+          throw new CliException(
+              "USAGE", "invalid object quota '" + quotaObjects + "'; expected a number or 'none'");
+        }
       }
       return body;
     }

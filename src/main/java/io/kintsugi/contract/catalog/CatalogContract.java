@@ -3,6 +3,8 @@ package io.kintsugi.contract.catalog;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -46,6 +48,8 @@ public final class CatalogContract {
   public static final RpcMethod<CloseSession, EmptyResponse> CLOSE_SESSION =
       new RpcMethod<>("catalog.call.close-session.v1", CloseSession.class, EmptyResponse.class);
 
+  public static final RpcMethod<CheckQuota, EmptyResponse> CHECK_QUOTA =
+      new RpcMethod<>("catalog.call.check-quota.v1", CheckQuota.class, EmptyResponse.class);
   public static final RpcMethod<CommitObject, CommitResult> COMMIT_OBJECT =
       new RpcMethod<>("catalog.call.commit-object.v1", CommitObject.class, CommitResult.class);
   public static final RpcMethod<DeleteObjects, DeleteResult> DELETE_OBJECTS =
@@ -56,9 +60,6 @@ public final class CatalogContract {
       new RpcMethod<>("catalog.call.head-object.v1", HeadObject.class, ObjectHead.class);
   public static final RpcMethod<ListObjects, ObjectPage> LIST_OBJECTS =
       new RpcMethod<>("catalog.call.list-objects.v1", ListObjects.class, ObjectPage.class);
-  public static final RpcMethod<CountObjects, ObjectCount> COUNT_OBJECTS =
-      new RpcMethod<>(
-          "catalog.call.count-objects.v1", CountObjects.class, ObjectCount.class, 60_000);
   public static final RpcMethod<ListVersions, VersionPage> LIST_VERSIONS =
       new RpcMethod<>("catalog.call.list-versions.v1", ListVersions.class, VersionPage.class);
 
@@ -67,14 +68,14 @@ public final class CatalogContract {
       new RpcMethod<>(
           "catalog.call.get-durability.v1", GetDurability.class, DurabilityReport.class, 60_000);
 
-  /// A bucket and its storage settings.
+  /// A bucket with its settings and usage.
   ///
   /// @param bucketClass `critical`, `important` or `standard`; determines the heal priority
   /// @param strategy the placement strategy, such as RoundRobin
   /// @param onShortage what a write does when too few origins are available: `degrade` (use fewer
   ///   data shards) or `refuse`
   /// @param warning a message for operators if the layout has no redundancy
-  /// @param version incremented by each update; used as the REST ETag
+  /// @param version incremented by each update of the settings; used as the REST ETag
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
   public record Bucket(
       String name,
@@ -85,7 +86,9 @@ public final class CatalogContract {
       @Nullable String warning,
       Instant created,
       long version,
-      @Nullable String versioning) {
+      @Nullable String versioning,
+      BucketQuota quota,
+      BucketUsage usage) {
     public Bucket(
         String name,
         ErasureLayout layout,
@@ -95,7 +98,18 @@ public final class CatalogContract {
         @Nullable String warning,
         Instant created,
         long version) {
-      this(name, layout, bucketClass, strategy, onShortage, warning, created, version, null);
+      this(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          warning,
+          created,
+          version,
+          null,
+          BucketQuota.NONE,
+          BucketUsage.ZERO);
     }
   }
 
@@ -137,7 +151,7 @@ public final class CatalogContract {
 
   /// Updates the non-null settings of a bucket. A new layout applies to subsequent writes. Fails
   /// with NOT_FOUND (`what=bucket`), PRECONDITION_FAILED, or CONFLICT (`what=bucket-state`) if it
-  /// suspends the versioning of a bucket with Object Lock.
+  /// suspends the versioning of a bucket with Object Lock. A quota on a tree is INVALID_REQUEST.
   ///
   /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
@@ -148,7 +162,19 @@ public final class CatalogContract {
       @Nullable PlacementStrategy strategy,
       @Nullable String onShortage,
       @Nullable Long ifVersion,
-      @Nullable String versioning) {
+      @Nullable String versioning,
+      @Nullable QuotaChange quota) {
+    public UpdateBucket(
+        String name,
+        @Nullable ErasureLayout layout,
+        @Nullable String bucketClass,
+        @Nullable PlacementStrategy strategy,
+        @Nullable String onShortage,
+        @Nullable Long ifVersion,
+        @Nullable String versioning) {
+      this(name, layout, bucketClass, strategy, onShortage, ifVersion, versioning, null);
+    }
+
     public UpdateBucket(
         String name,
         @Nullable ErasureLayout layout,
@@ -158,6 +184,12 @@ public final class CatalogContract {
         @Nullable Long ifVersion) {
       this(name, layout, bucketClass, strategy, onShortage, ifVersion, null);
     }
+  }
+
+  /// New limits for a [BucketQuota], which may be below the usage. Null keeps a limit, and
+  /// [#NO_LIMIT] removes it.
+  public record QuotaChange(@Nullable Long maxBytes, @Nullable Long maxObjects) {
+    public static final long NO_LIMIT = 0;
   }
 
   /// Deletes a bucket and aborts its open multipart uploads. Fails with CONFLICT
@@ -191,9 +223,21 @@ public final class CatalogContract {
 
   public record CloseSession(String sessionId) {}
 
+  /// Fails with QUOTA_EXCEEDED if a write would not fit now. Nothing is reserved, so its commit can
+  /// still fail.
+  ///
+  /// @param uploadId null unless the write is part `partNumber` of an upload
+  public record CheckQuota(
+      String bucket, String key, long sizeBytes, @Nullable String uploadId, int partNumber) {
+    /// Returns what the write adds if it overwrites nothing.
+    public BucketUsage usage() {
+      return uploadId == null ? BucketUsage.ofVersion(sizeBytes) : BucketUsage.ofPart(sizeBytes);
+    }
+  }
+
   /// Makes a written object visible. Idempotent by `versionId`. Fails with PRECONDITION_FAILED,
-  /// NOT_FOUND (`what=bucket`), or CONFLICT (`what=session`) if the session is closed or the write
-  /// is below its low watermark.
+  /// QUOTA_EXCEEDED, NOT_FOUND (`what=bucket`), or CONFLICT (`what=session`) if the session is
+  /// closed or the write is below its low watermark.
   ///
   /// @param versionId 32 hex digits; equals the write id of the first segment
   public record CommitObject(
@@ -365,11 +409,6 @@ public final class CatalogContract {
       this(key, versionId, sizeBytes, etag, created, null, null);
     }
   }
-
-  /// Counts the keys whose current version is not a delete marker.
-  public record CountObjects(String bucket) {}
-
-  public record ObjectCount(long objects) {}
 
   /// Lists versions and delete markers by key, newest first within a key.
   ///

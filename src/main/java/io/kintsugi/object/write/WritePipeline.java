@@ -3,7 +3,9 @@ package io.kintsugi.object.write;
 import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StripeLayout;
@@ -12,8 +14,8 @@ import io.kintsugi.object.support.BucketConfigCache;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
-/// Runs the steps common to all writes: acquire a session, reserve memory, select origins, transfer
-/// the data and commit.
+/// Runs the steps common to all writes: acquire a session, check the quota, reserve memory, select
+/// origins, transfer the data and commit.
 public final class WritePipeline {
   /// The stripes in memory per write: filling, encoding, sending and buffered at the origins.
   private static final int BUFFERED_STRIPES = 4;
@@ -63,10 +65,32 @@ public final class WritePipeline {
     CrashPoint.WRITE_STARTED.hit();
     return buckets
         .get(job.bucket())
+        .compose(bucket -> checkQuota(job, bucket).map(bucket))
         .compose(
             bucket -> writeWithPermit(job, body, bucket, writer -> send(body, writer), reservation))
         .onFailure(_ -> reservation.release())
         .compose(result -> body.commit(result, reservation));
+  }
+
+  /// Refuses a write that cannot fit before its body is read; the commit has the last word. A small
+  /// write that fits into the cached usage is not worth a query.
+  private Future<?> checkQuota(WriteJob job, Bucket bucket) {
+    var quota = bucket.quota();
+    if (!quota.hasLimit()) {
+      return Future.succeededFuture();
+    }
+    var upload = job.upload();
+    var request =
+        new CheckQuota(
+            job.bucket(),
+            job.key(),
+            job.sizeBytes(),
+            upload == null ? null : upload.id(),
+            upload == null ? 0 : upload.part());
+    return job.storedBytes() <= context.config().maxPackedBytes()
+            && quota.check(job.bucket(), bucket.usage(), request.usage()) == null
+        ? Future.succeededFuture()
+        : context.env().bus().request(CatalogContract.CHECK_QUOTA, request);
   }
 
   private <A> Future<ObjectDataWriter.WriteResult> writeWithPermit(

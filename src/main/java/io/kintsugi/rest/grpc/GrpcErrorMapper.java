@@ -42,7 +42,8 @@ final class GrpcErrorMapper {
       case FORBIDDEN -> GrpcStatus.PERMISSION_DENIED;
       case NOT_FOUND -> GrpcStatus.NOT_FOUND;
       case CONFLICT -> GrpcStatus.FAILED_PRECONDITION;
-      case QUEUE_FULL, RATE_LIMIT_EXCEEDED, STORAGE_ERROR -> GrpcStatus.RESOURCE_EXHAUSTED;
+      case QUEUE_FULL, RATE_LIMIT_EXCEEDED, QUOTA_EXCEEDED, STORAGE_ERROR ->
+          GrpcStatus.RESOURCE_EXHAUSTED;
       case CORRUPT -> GrpcStatus.DATA_LOSS;
       case INTERNAL_ERROR -> GrpcStatus.INTERNAL;
       case RAFT_ERROR, UNAVAILABLE -> GrpcStatus.UNAVAILABLE;

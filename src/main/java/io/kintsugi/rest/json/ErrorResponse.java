@@ -55,6 +55,8 @@ public record ErrorResponse(
           withFailureMessage(RestErrorCode.AUTH_ERROR, failure, detailsOf(failure))
               .withHeader("WWW-Authenticate", "Bearer");
       case FORBIDDEN -> withFailureMessage(RestErrorCode.FORBIDDEN, failure, detailsOf(failure));
+      case QUOTA_EXCEEDED ->
+          withFailureMessage(RestErrorCode.QUOTA_EXCEEDED, failure, detailsOf(failure));
       case NOT_FOUND -> withFailureMessage(RestErrorCode.NOT_FOUND, failure, detailsOf(failure));
       case CONFLICT -> withFailureMessage(RestErrorCode.CONFLICT, failure, detailsOf(failure));
       case PRECONDITION_FAILED ->

@@ -60,6 +60,11 @@ public final class JsonFieldReader {
     errors.add(path + name, message);
   }
 
+  /// Returns whether the field is the given word, in any case.
+  public boolean isKeyword(String name, String keyword) {
+    return json.getValue(name) instanceof String text && text.equalsIgnoreCase(keyword);
+  }
+
   /// Returns whether the field is present, even if it is invalid.
   public boolean has(String name) {
     return json.getValue(name) != null;

@@ -8,7 +8,10 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -29,9 +32,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints for bucket settings and the durability report.
+/// REST endpoints for bucket settings, quotas and the durability report.
 public final class BucketResource {
 
   private final RuntimeEnvironment env;
@@ -93,7 +97,29 @@ public final class BucketResource {
         body.choice("strategy", PlacementStrategy.class),
         body.text("on_shortage"),
         ifMatch,
-        body.text("versioning"));
+        body.text("versioning"),
+        readQuota(body.object("quota")));
+  }
+
+  private static @Nullable QuotaChange readQuota(@Nullable JsonFieldReader quota) {
+    return quota == null
+        ? null
+        : new QuotaChange(
+            readLimit(quota, "max_bytes", quota::sizeBytes),
+            readLimit(quota, "max_objects", quota::longValue));
+  }
+
+  /// Rejects zero, which some systems read as no limit and others as no room.
+  private static @Nullable Long readLimit(
+      JsonFieldReader quota, String name, Function<String, @Nullable Long> reader) {
+    if (quota.isKeyword(name, "none")) {
+      return QuotaChange.NO_LIMIT;
+    }
+    var limit = reader.apply(name);
+    if (limit != null && limit < 1) {
+      quota.reject(name, "must be at least 1, or \"none\" for no limit");
+    }
+    return limit;
   }
 
   private static @Nullable ErasureLayout layout(@Nullable JsonFieldReader body) {
@@ -111,6 +137,7 @@ public final class BucketResource {
             request.strategy() == null
                     && request.onShortage() == null
                     && request.versioning() == null
+                    && request.quota() == null
                 ? Future.succeededFuture(bucket)
                 : bus.request(CatalogContract.UPDATE_BUCKET, request));
   }
@@ -204,7 +231,18 @@ public final class BucketResource {
         .put("warning", bucket.warning())
         .put("created_at", ResponseEnvelope.time(bucket.created()))
         .put("version", bucket.version())
-        .put("versioning", bucket.versioning());
+        .put("versioning", bucket.versioning())
+        .put("quota", bucket.quota().hasLimit() ? toJson(bucket.quota()) : null)
+        .put("usage", toJson(bucket.usage()));
+  }
+
+  private static JsonObject toJson(BucketQuota quota) {
+    return JsonObject.of("max_bytes", quota.maxBytes(), "max_objects", quota.maxObjects());
+  }
+
+  private static JsonObject toJson(BucketUsage usage) {
+    return JsonObject.of(
+        "bytes", usage.bytes(), "objects", usage.objects(), "part_bytes", usage.partBytes());
   }
 
   private static JsonObject toJson(ErasureLayout readLayout) {

@@ -4,11 +4,11 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.CountObjects;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
@@ -265,8 +265,8 @@ public final class CidBlockStore {
 
   public Future<Long> count() {
     return env.bus()
-        .request(CatalogContract.COUNT_OBJECTS, new CountObjects(BUCKET))
-        .map(CatalogContract.ObjectCount::objects)
+        .request(CatalogContract.GET_BUCKET, new GetBucket(BUCKET))
+        .map(bucket -> bucket.usage().objects())
         .recover(cause ->
             isBucketMissing(cause) ? Future.succeededFuture(0L) : Future.failedFuture(cause));
   }

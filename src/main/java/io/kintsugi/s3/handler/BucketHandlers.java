@@ -3,6 +3,7 @@ package io.kintsugi.s3.handler;
 import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -199,10 +200,30 @@ public final class BucketHandlers {
   }
 
   public Future<Void> delete(S3RequestContext context, String bucket) {
-    return env.bus()
-        .request(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket))
+    return requireMayDropQuota(context.authenticated().principal(), bucket)
+        .compose(_ ->
+            env.bus()
+                .request(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket)))
         .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
+  }
+
+  /// An owner could otherwise remove a quota by deleting the bucket and creating it again.
+  private Future<?> requireMayDropQuota(Principal principal, String bucket) {
+    if (AccessPolicy.allows(principal, Permission.ADMIN)) {
+      return Future.succeededFuture();
+    }
+    return find(bucket)
+        .map(found -> {
+          if (found.quota().hasLimit()) {
+            throw S3GatewayException.of(
+                S3ErrorCode.ACCESS_DENIED,
+                "Cannot delete bucket "
+                    + bucket
+                    + ": it has a quota. Ask an administrator to delete it or to remove the quota.");
+          }
+          return found;
+        });
   }
 
   public Future<Void> getSetting(S3RequestContext context, S3Operation.GetBucketSetting get) {

@@ -171,6 +171,8 @@ public enum S3ErrorCode {
       412,
       "PreconditionFailed",
       "At least one of the preconditions that you specified did not hold."),
+  /// As in Ceph. Clients do not retry a 403.
+  QUOTA_EXCEEDED(403, "QuotaExceeded", "The write does not fit into the quota of the bucket."),
   REQUEST_TIME_TOO_SKEWED(
       403,
       "RequestTimeTooSkewed",

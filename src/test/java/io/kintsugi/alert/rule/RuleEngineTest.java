@@ -65,7 +65,7 @@ class RuleEngineTest {
   void builtInRulesAreValidAndSayWhatToDo() {
     var byName = rules.stream().collect(Collectors.toMap(AlertRule::name, rule -> rule));
     assertThat(rules)
-        .hasSize(17)
+        .hasSize(19)
         .allSatisfy(rule -> {
           RuleEditor.validate(rule, byName, List.of());
           assertThat(rule.action()).isNotBlank();

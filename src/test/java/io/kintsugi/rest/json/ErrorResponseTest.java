@@ -31,6 +31,7 @@ class ErrorResponseTest {
                 Map.entry("VALIDATION_ERROR", 400),
                 Map.entry("AUTH_ERROR", 401),
                 Map.entry("FORBIDDEN", 403),
+                Map.entry("QUOTA_EXCEEDED", 403),
                 Map.entry("NOT_FOUND", 404),
                 Map.entry("CONFLICT", 409),
                 Map.entry("QUEUE_FULL", 429),

@@ -7,6 +7,8 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -17,6 +19,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.Cid;
+import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
 import io.vertx.core.Future;
@@ -248,10 +251,11 @@ class BlockResourceTest extends RestFixture {
       bus.handle(ObjectContract.GET_OBJECT, request -> read(env, request));
       bus.handle(ObjectContract.PUT_OBJECT, request -> write(env, request));
       bus.handle(
-          CatalogContract.COUNT_OBJECTS,
+          CatalogContract.GET_BUCKET,
           _ ->
               hasBucket
-                  ? Future.succeededFuture(new CatalogContract.ObjectCount(objects.size()))
+                  ? Future.succeededFuture(
+                      RestBusStubs.bucket(BucketQuota.NONE, new BucketUsage(objects.size(), 0, 0)))
                   : Future.failedFuture(missing("bucket")));
       bus.handle(CatalogContract.LIST_OBJECTS, this::list);
       bus.handle(CatalogContract.DELETE_OBJECTS, this::delete);

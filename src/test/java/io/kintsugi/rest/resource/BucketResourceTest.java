@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.model.BucketQuota;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -13,8 +16,11 @@ import io.kintsugi.rest.RestFixture;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the bucket and durability endpoints.
 class BucketResourceTest extends RestFixture {
@@ -46,7 +52,9 @@ class BucketResourceTest extends RestFixture {
             null,
             bucket.created(),
             8,
-            "Suspended"));
+            "Suspended",
+            bucket.quota(),
+            bucket.usage()));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
@@ -57,6 +65,44 @@ class BucketResourceTest extends RestFixture {
                 "user-uploads", null, null, null, null, null, "Suspended"));
     assertThat(client.get(path).data().getMap()).containsEntry("versioning", null);
     assertThat(client.call("PUT", path, "{\"versioning\":\"Off\"}").status()).isEqualTo(400);
+  }
+
+  private @Nullable QuotaChange putQuota(String quota) {
+    var response = client.call("PUT", "/api/v1/buckets/b-1", "{\"quota\":" + quota + "}");
+    openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
+    return stubs.lastRequest(CatalogContract.UPDATE_BUCKET).quota();
+  }
+
+  @Test
+  void absentLimitIsKeptAndNoneRemovesIt() {
+    long none = QuotaChange.NO_LIMIT;
+    assertThat(putQuota("{\"max_bytes\":\"1.5kB\"}")).isEqualTo(new QuotaChange(1_500L, null));
+    assertThat(putQuota("{\"max_bytes\":\"none\",\"max_objects\":5000000000}"))
+        .isEqualTo(new QuotaChange(none, 5_000_000_000L));
+    assertThat(putQuota("{\"max_objects\":\"none\"}")).isEqualTo(new QuotaChange(null, none));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"0", "-1", "1.5", "\"0GB\"", "\"much\"", "1e30"})
+  void rejectsInvalidLimit(String limit) {
+    for (var field : List.of("max_bytes", "max_objects")) {
+      var body = "{\"quota\":{\"%s\":%s}}".formatted(field, limit);
+      var response = client.call("PUT", "/api/v1/buckets/b-1", body);
+      assertThat(response.status()).isEqualTo(400);
+      assertThat(response.response().body()).contains("quota." + field);
+    }
+  }
+
+  @Test
+  void reportsQuotaAndUsage() {
+    stubs.respondWith(
+        CatalogContract.GET_BUCKET,
+        RestBusStubs.bucket(new BucketQuota(100L, null), new BucketUsage(2, 80, 30)));
+    var response = client.get("/api/v1/buckets/user-uploads");
+    openApi.assertConforms("GET", "/api/v1/buckets/{name}", 200, response.json());
+    assertThat(response.response().body())
+        .contains("\"quota\":{\"max_bytes\":100,\"max_objects\":null}")
+        .contains("\"usage\":{\"bytes\":80,\"objects\":2,\"part_bytes\":30}");
   }
 
   @Test

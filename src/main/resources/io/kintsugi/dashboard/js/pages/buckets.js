@@ -35,17 +35,18 @@ function CreateBucketDialog() {
 }
 
 function BucketList() {
-  const buckets = useResource('/api/v1/buckets');
+  const buckets = useResource('/api/v1/buckets', ['task', 'storage']);
   const trees = useResource('/api/v1/trees').data?.trees ?? [];
   const reports = useResource('/api/v1/durability', ['task', 'storage']).data?.buckets;
   const report = (bucket) => reports?.find((entry) => entry.bucket === bucket.name);
   const link = (href, name) => html`<a class="name" href=${href}><${Icon} name="bucket" /> ${name}</a>`;
+  const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
   const columns = [
     ['Bucket', ({ name, warning }) => html`${link(url`#/buckets?bucket=${name}`, name)}<${Detail}>${warning}<//>`],
     ['Layout', (bucket) => layoutName(bucket.layout)],
     ['Class', (bucket) => format.words(bucket.class)],
-    ['Objects', (bucket) => format.count(report(bucket)?.objects), 'number'],
-    ['Size', (bucket) => format.bytes(report(bucket)?.bytes), 'number'],
+    ['Objects', (bucket) => withLimit(format.count, bucket.usage.objects, bucket.quota?.max_objects), 'number'],
+    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number'],
     ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING)],
     ['Created', (bucket) => html`<${Time} value=${bucket.created_at} />`],
   ];
