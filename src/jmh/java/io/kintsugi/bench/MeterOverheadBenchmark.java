@@ -20,9 +20,13 @@ public final class MeterOverheadBenchmark {
   private static final String OBJECT = "/bench/object";
   private static final int OBJECT_BYTES = 4 << 10;
   private static final int CLIENTS = 32;
-  private static final Duration TURN = Duration.ofSeconds(1);
+
+  /// A count rather than a time, so that both nodes are equally warm.
+  private static final int GETS_PER_TURN = 4_000;
+
+  private static final Duration MAX_TURN = Duration.ofMinutes(1);
   private static final int DEFAULT_ROUNDS = 20;
-  private static final int DEFAULT_WARM_UP_ROUNDS = 25;
+  private static final int DEFAULT_WARM_UP_ROUNDS = 20;
 
   private MeterOverheadBenchmark() {}
 
@@ -97,7 +101,7 @@ public final class MeterOverheadBenchmark {
     var get = new Request(head, ByteBuffer.allocateDirect(0), 200, OBJECT_BYTES);
     long before = cpuMicros(node);
     var latencies =
-        LoadGenerator.run(List.of(node.s3()), CLIENTS, (_, _) -> get, Integer.MAX_VALUE, TURN);
+        LoadGenerator.run(List.of(node.s3()), CLIENTS, (_, _) -> get, GETS_PER_TURN, MAX_TURN);
     return (cpuMicros(node) - before) / (double) latencies.length;
   }
 
