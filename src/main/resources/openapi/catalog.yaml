@@ -30,8 +30,8 @@ components:
       properties:
         state:
           type: string
-          description: The fence state; free means that the catalog is in service
-          enum: [free, unexamined, lost, behind, forked, other-cluster, rebuilding]
+          description: The fence state; ready means that the catalog is in service
+          enum: [ready, checking, lost, behind, forked, other-cluster, rebuilding]
         reason: {type: [string, "null"], description: Why the catalog is fenced; otherwise null}
         journal_seq:
           type: integer
@@ -52,7 +52,7 @@ components:
         dry_run: {type: boolean, description: Only report what would be restored}
         phase:
           type: string
-          enum: [reading, loading, replaying, adopting, finishing, done, failed]
+          enum: [reading, loading, replaying, importing, finishing, done, failed]
         from_seq:
           type: integer
           description: Last sequence number in the catalog before the rebuild
@@ -74,7 +74,7 @@ components:
           type: array
           description: Complete but unjournaled object versions that were restored
           items: {type: string}
-        not_adopted:
+        not_imported:
           type: array
           description: Unjournaled object versions that were not restored, with reasons
           items: {type: string}
@@ -87,7 +87,7 @@ components:
         error: {type: [string, "null"], description: Why the rebuild failed}
       required:
         [dry_run, phase, from_seq, to_seq, seq, snapshot_seq, sources, gaps, refused, uncertain,
-         not_adopted, counts, started, ended, error]
+         not_imported, counts, started, ended, error]
       additionalProperties: false
 
     RebuildRequest:

@@ -56,7 +56,7 @@ paths:
                 items:
                   type: object
                   properties:
-                    cause: {type: string}
+                    cause: {$ref: "#/components/schemas/HealCause"}
                     open: {type: integer}
                     running: {type: integer}
                     completed_last_minute: {type: integer}
@@ -119,6 +119,13 @@ paths:
 
 components:
   schemas:
+    HealCause:
+      type: string
+      description: >-
+        Why the heal was queued. backfill rebuilds the shards of an origin that is out, trim removes
+        an excess copy, and restripe applies the bucket's layout.
+      enum: [scan, read, write, replace, removed, request, backfill, trim, restripe, drain, rebalance]
+
     HealRequest:
       type: object
       properties:
@@ -204,11 +211,7 @@ components:
         version_id: {type: [string, "null"]}
         priority: {type: string, enum: [Low, Normal, High, Critical, Emergency]}
         mode: {type: string}
-        cause:
-          type: string
-          description: >-
-            Trigger of the heal: scan, read, write, replace, request, absent (origin outage),
-            surplus or restripe
+        cause: {$ref: "#/components/schemas/HealCause"}
         attempt: {type: integer, minimum: 1}
         started_at: {type: [string, "null"], format: date-time}
       required:

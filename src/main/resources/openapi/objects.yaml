@@ -144,7 +144,7 @@ components:
                 items:
                   type: object
                   properties:
-                    cause: {type: string}
+                    cause: {$ref: "#/components/schemas/HealCause"}
                     queued_at: {type: string, format: date-time}
                     completed_at: {type: [string, "null"], format: date-time}
                     outcome: {type: [string, "null"]}

@@ -272,11 +272,11 @@ components:
             type: object
             properties:
               id: {type: string}
-              state: {type: string, enum: [away, absent, lost, returning]}
+              state: {type: string, enum: [down, out, lost, returning]}
               since: {type: string}
             required: [id, state, since]
             additionalProperties: false
-        blocked_by: {type: [string, "null"], enum: [NO_SPARE_DOMAIN, TOO_MANY_ABSENT, null]}
+        blocked_by: {type: [string, "null"], enum: [NO_SPARE_DOMAIN, TOO_MANY_OUT, null]}
         segments_waiting: {type: integer}
         message: {type: [string, "null"]}
       required: [origins, blocked_by, segments_waiting, message]

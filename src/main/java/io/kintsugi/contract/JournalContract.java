@@ -95,7 +95,7 @@ public final class JournalContract {
     READING,
     LOADING,
     REPLAYING,
-    ADOPTING,
+    IMPORTING,
     FINISHING,
     DONE,
     FAILED

@@ -33,7 +33,7 @@ public final class OutageContract {
 
   /// All ongoing outages and the state of their backfill.
   ///
-  /// @param code NO_SPARE_DOMAIN or TOO_MANY_ABSENT if backfill is blocked, otherwise null
+  /// @param code NO_SPARE_DOMAIN or TOO_MANY_OUT if backfill is blocked, otherwise null
   /// @param segments the number of blocked segments
   /// @param message a description of the block for operators, or null
   public record OutageReport(

@@ -79,7 +79,7 @@ final class JournalCoordinator {
   private final PeriodicJob maintenanceJob;
   private CatalogConsistencyResult consistency =
       new CatalogConsistencyResult(
-          FenceCode.UNEXAMINED, "the consistency check has not run yet", null);
+          FenceCode.CHECKING, "the consistency check has not run yet", null);
   private @Nullable CatalogRebuilder rebuilder;
 
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
@@ -486,7 +486,7 @@ final class JournalCoordinator {
               FailureReason.CATALOG_FORKED);
         }
       }
-      case FREE ->
+      case READY ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
               "There is nothing to rebuild: the catalog is in use and has every change found on the"

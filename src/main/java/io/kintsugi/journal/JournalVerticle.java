@@ -69,7 +69,7 @@ public final class JournalVerticle extends VerticleBase {
                 env.bus()
                     .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
                     .<Void>compose(state ->
-                        state.fence().code() == FenceCode.UNEXAMINED
+                        state.fence().code() == FenceCode.CHECKING
                             ? Future.failedFuture(
                                 KintsugiException.of(FailureCode.UNAVAILABLE, "No verdict yet"))
                             : Future.succeededFuture()))

@@ -269,7 +269,7 @@ abstract class CatalogConformance {
 
   @Test
   void readPastEndOfChangeLogDetectsRollback() {
-    var unfence = new SetFence(FenceCode.FREE, null, null);
+    var unfence = new SetFence(FenceCode.READY, null, null);
     call(SET_FENCE, unfence);
     long seq = call(GET_JOURNAL_STATE, new GetJournalState()).seq();
     assertThat(call(READ_CHANGES, new ReadChanges(seq, 1, 1000)).changes()).isEmpty();

@@ -675,7 +675,7 @@ class CatalogGcIT {
       assertThat(withJournal.expectFailure(CLASSIFY_ORPHANS, request).code())
           .as("the catalog is fenced")
           .isEqualTo(FailureCode.UNAVAILABLE);
-      withJournal.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+      withJournal.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
       assertThat(withJournal.expectFailure(CLASSIFY_ORPHANS, request).code())
           .as("the journal does not respond")
           .isEqualTo(FailureCode.TIMEOUT);

@@ -256,7 +256,7 @@ class CatalogRebuildAfterGcIT {
   }
 
   private static void unfence(CatalogFixture catalog) {
-    catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+    catalog.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
     catalog.bus.handle(JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(1)));
   }
 

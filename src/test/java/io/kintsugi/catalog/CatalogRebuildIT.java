@@ -617,7 +617,7 @@ class CatalogRebuildIT {
       for (var catalog : List.of(fromChanges, fromSnapshot)) {
         assertThat(catalog.call(FINISH_REBUILD, new FinishRebuild()).seq()).isEqualTo(last);
         assertThat(dumpTables(catalog)).isEqualTo(rows);
-        catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+        catalog.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
         assertThat(catalog.call(CatalogContract.LIST_BUCKETS, new ListBuckets()))
             .as("quotas and usage")
             .isEqualTo(buckets);
@@ -641,7 +641,7 @@ class CatalogRebuildIT {
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
       assertThat(
               rebuilt.expectFailure(REPLAY_CHANGES, new ReplayChanges(gap, false)).detail("what"))
-          .isEqualTo("gap");
+          .isEqualTo("journal-gap");
       assertThat(rebuilt.sql("SELECT count(*) FROM bucket")).isZero();
       rebuilt.call(REPLAY_CHANGES, new ReplayChanges(gap, true));
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
@@ -829,7 +829,7 @@ class CatalogRebuildIT {
   @DisplayName("G1: a rejected write is journaled before the caller gets the failure")
   void rejectionIsJournaledBeforeResponse() {
     try (var catalog = new CatalogFixture(FENCED_CONFIG)) {
-      catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+      catalog.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
       var journalCalls = new AtomicInteger();
       catalog.bus.handle(
           JournalContract.SYNC,
@@ -862,7 +862,7 @@ class CatalogRebuildIT {
       fenced.call(SET_FENCE, new SetFence(FenceCode.LOST, "it is empty", null));
       assertThat(fenced.expectFailure(DELETE_BUCKET, new DeleteBucket("b")).detail("hint"))
           .contains("rebuild-catalog");
-      fenced.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+      fenced.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
       assertThat(fenced.expectFailure(BEGIN_REBUILD, new BeginRebuild(true)).code())
           .isEqualTo(FailureCode.CONFLICT);
     }

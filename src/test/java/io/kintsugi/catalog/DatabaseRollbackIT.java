@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class DatabaseRollbackIT {
   private static final String BUCKET = "older";
-  private static final SetFence UNFENCE = new SetFence(FenceCode.FREE, null, null);
+  private static final SetFence UNFENCE = new SetFence(FenceCode.READY, null, null);
   private CatalogFixture catalog;
   private String session;
   private long restoredSeq;
@@ -97,7 +97,7 @@ class DatabaseRollbackIT {
   @Test
   void changeLogReadDetectsRollback() {
     var failure = catalog.expectFailure(READ_CHANGES, new ReadChanges(committedSeq, 10, 10_000));
-    assertThat(failure.detail("what")).isEqualTo("behind");
+    assertThat(failure.detail("what")).isEqualTo("catalog-behind");
     assertFenced();
   }
 
@@ -120,7 +120,8 @@ class DatabaseRollbackIT {
             .formatted(journaledSeq));
     catalog.sql("UPDATE change_sequence SET seq = seq + 1");
 
-    assertThat(catalog.expectFailure(READ_CHANGES, next).detail("what")).isEqualTo("behind");
+    assertThat(catalog.expectFailure(READ_CHANGES, next).detail("what"))
+        .isEqualTo("catalog-behind");
     assertThat(catalog.expectFailure(FIND_OBJECT, new FindObject(BUCKET, "early", null)).text())
         .contains("is fenced");
   }

@@ -99,7 +99,7 @@ class DatabaseStandbyIT {
               "127.0.0.1", proxy.port, direct.database(), direct.user(), direct.password());
       try (var catalog = new CatalogFixture(proxied, new JsonObject().put("journal", true))) {
         catalog.bus.handle(JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(0)));
-        catalog.call(CatalogJournalContract.SET_FENCE, new SetFence(FenceCode.FREE, null, null));
+        catalog.call(CatalogJournalContract.SET_FENCE, new SetFence(FenceCode.READY, null, null));
         catalog.createBucket(BUCKET);
         var session = catalog.openSession();
         catalog.put(session, BUCKET, "early");

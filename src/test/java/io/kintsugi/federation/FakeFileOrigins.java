@@ -345,14 +345,14 @@ public final class FakeFileOrigins {
     return origin.missingDirectories.contains(within)
         ? Future.failedFuture(
             KintsugiException.of(
-                FailureCode.UNAVAILABLE, "no directory " + within, "what", "no-folder"))
+                FailureCode.UNAVAILABLE, "no directory " + within, "what", "directory-missing"))
         : respond(origin, response);
   }
 
   private static FakeFile file(InMemoryOrigin origin, String path) {
     var unreadable = origin.unreadableReason(path);
     if (unreadable != null) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable, "what", "unread");
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable, "what", "file-unreadable");
     }
     var file = origin.files.get(path);
     if (file == null) {

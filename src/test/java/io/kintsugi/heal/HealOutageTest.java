@@ -232,7 +232,7 @@ class HealOutageTest {
         new OriginRow(
             "attic", OriginKind.LOCAL, "/attic", OriginLifecycle.READY, "1", Instant.EPOCH);
     services.catalog.outages.originRows.add(new OriginRows(List.of(attic)));
-    advanceUntil("attic", "away");
+    advanceUntil("attic", "down");
     assertThat(Objects.requireNonNull(verticle.scheduler).subsystemStatus().errorMessage())
         .contains("attic", "configuration");
   }
@@ -243,7 +243,7 @@ class HealOutageTest {
     var stored = storeSegment();
     services.origins.disk("disk-c").down = true;
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-c", "absent");
+    advanceUntil("disk-c", "out");
     EnqueueBackfills request = services.catalog.outages.rebuilds.poll(10, SECONDS);
     assertThat(Objects.requireNonNull(request).outOriginIds()).containsExactly("disk-c");
     assertThat(request.outCount()).isEqualTo(1);
@@ -300,7 +300,7 @@ class HealOutageTest {
     services.origins.disk("disk-c").down = true;
     services.origins.disk("disk-d").down = true;
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-d", "absent");
+    advanceUntil("disk-d", "out");
     var request = Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     assertThat(request.outOriginIds()).containsExactly("disk-c", "disk-d");
     assertThat(request.outCount()).isEqualTo(1);
@@ -315,10 +315,10 @@ class HealOutageTest {
       services.origins.disk(id).down = true;
     }
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-b", "absent");
+    advanceUntil("disk-b", "out");
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     var report = advance(Duration.ofSeconds(10));
-    assertThat(report.code()).isEqualTo("TOO_MANY_ABSENT");
+    assertThat(report.code()).isEqualTo("TOO_MANY_OUT");
     queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 0, 1, 2));
     var result = awaitResult();
     assertThat(result.outcome()).as("the origins may return").isEqualTo(HealOutcome.RETRY);
@@ -331,7 +331,7 @@ class HealOutageTest {
     var stored = storeSegment();
     services.origins.disk("disk-c").down = true;
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-c", "absent");
+    advanceUntil("disk-c", "out");
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     for (int index : new int[] {0, 5}) {
       services.origins.disk("disk-" + (char) ('a' + index)).flipBit(stored.name(index), 100_000);
@@ -355,7 +355,7 @@ class HealOutageTest {
     services.catalog.outages.rebuildResult = new BackfillsEnqueued(0, 1, 0, null);
     services.origins.disk("disk-c").down = true;
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-c", "absent");
+    advanceUntil("disk-c", "out");
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     var report = advance(Duration.ofSeconds(10));
     assertThat(report.code()).isEqualTo("NO_SPARE_DOMAIN");
@@ -430,7 +430,7 @@ class HealOutageTest {
     addCopy(stored);
     services.origins.disk("disk-d").down = true;
     setRebuildAfter(Duration.ofSeconds(10));
-    advanceUntil("disk-d", "absent");
+    advanceUntil("disk-d", "out");
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 3));
     var result = awaitResult();
@@ -494,7 +494,7 @@ class HealOutageTest {
     var stored = storeSegment();
     var added = addCopy(stored);
     services.origins.disk("disk-h").down = true;
-    advanceUntil("disk-h", "away");
+    advanceUntil("disk-h", "down");
     services.origins.disk("disk-h").down = false;
     advanceUntil("disk-h", "returning");
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
@@ -521,7 +521,7 @@ class HealOutageTest {
     services.catalog.outages.refusesTrims = true;
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
     services.origins.disk("disk-f").down = true;
-    advanceUntil("disk-f", "away");
+    advanceUntil("disk-f", "down");
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(awaitResult().outcome()).as("one shard unreachable").isEqualTo(HealOutcome.RETRY);
     services.origins.disk("disk-f").down = false;
@@ -538,7 +538,7 @@ class HealOutageTest {
     addCopy(stored);
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
     services.origins.disk("disk-c").down = true;
-    advanceUntil("disk-c", "away");
+    advanceUntil("disk-c", "down");
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
   }

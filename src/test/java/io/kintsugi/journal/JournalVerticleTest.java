@@ -148,7 +148,7 @@ class JournalVerticleTest {
     assertThat(sync()).isEqualTo(5);
     assertThat(disks.withJournal()).hasSize(3);
     assertThat(view().origins()).isEqualTo(disks.withJournal());
-    assertThat(catalog.fenceStates).containsExactly(FenceCode.FREE);
+    assertThat(catalog.fenceStates).containsExactly(FenceCode.READY);
   }
 
   @Test
@@ -198,7 +198,7 @@ class JournalVerticleTest {
     assertThat(result.sources()).containsExactly(replicas.get(2));
     assertThat(catalog.seqs()).isEqualTo(upTo(7));
     assertThat(catalog.cluster()).isEqualTo(CLUSTER);
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     // Replication returns to three copies.
     catalog.commitChanges(1);
     // Wait until replication has started again.
@@ -230,7 +230,7 @@ class JournalVerticleTest {
     var result = rebuild(new StartRebuild(false, false, false));
     assertThat(result.fromSeq()).isEqualTo(4);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
   }
 
   @Test
@@ -241,10 +241,10 @@ class JournalVerticleTest {
     sync();
     catalog.rollBackTo(4);
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
-    assertThat(catalog.fenceStates).doesNotContain(FenceCode.UNEXAMINED);
+    assertThat(catalog.fenceStates).doesNotContain(FenceCode.CHECKING);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     catalog.commitChanges(1);
     awaitCondition(() -> view().durableSeq() == 10);
   }
@@ -288,7 +288,7 @@ class JournalVerticleTest {
     catalog.rollBackTo(3);
     before.forEach((id, files) -> disks.files(id).keySet().retainAll(files.keySet()));
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.READY);
     others.forEach((id, files) -> disks.files(id).putAll(files));
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(errorMessage()).contains("ANOTHER NODE");
@@ -320,7 +320,7 @@ class JournalVerticleTest {
     catalog.rollBackTo(kept);
     disks.down.addAll(disks.withJournal());
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.READY);
     assertThat(errorMessage()).contains("until these origins respond").contains("disk-");
   }
 
@@ -338,7 +338,7 @@ class JournalVerticleTest {
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     catalog.commitChanges(1);
     assertThat(sync()).isEqualTo(10);
     assertThat(errorMessage()).isNull();
@@ -396,7 +396,7 @@ class JournalVerticleTest {
         .filter(d -> !originalReplicas.contains(d))
         .forEach(d -> disks.files(d).clear());
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
 
@@ -408,7 +408,7 @@ class JournalVerticleTest {
     disks.down.clear();
     awaitCondition(() -> errorMessage() == null);
     assertThat(catalog.fenceStates).doesNotContain(FenceCode.BEHIND, FenceCode.FORKED);
-    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.READY);
   }
 
   @Test
@@ -585,7 +585,7 @@ class JournalVerticleTest {
     loseCatalogAfter(4);
     start();
     rebuild(new StartRebuild(false, false, false));
-    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     // Write a second file, then truncate the first on every origin.
     stop();
     var before = disks.copy();
@@ -636,7 +636,7 @@ class JournalVerticleTest {
     disks.full.clear();
     assertThat(sync()).isEqualTo(1);
     restart();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.READY);
     assertThat(view().durableSeq()).isEqualTo(1);
   }
 
@@ -945,7 +945,7 @@ class JournalVerticleTest {
     assertThat(rebuild(new StartRebuild(false, false, false)).error())
         .contains(disks.down)
         .contains("--accept-gap");
-    assertThat(view().state()).isNotEqualTo(FenceCode.FREE);
+    assertThat(view().state()).isNotEqualTo(FenceCode.READY);
     disks.down.remove("disk-5");
     assertRebuilds(5);
   }
@@ -963,7 +963,7 @@ class JournalVerticleTest {
         .singleElement()
         .asString()
         .contains("change 5");
-    assertThat(view().state()).isEqualTo(FenceCode.FREE);
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
   }
 
   private static FakeCatalogChangeLog startCatalog(InMemoryCatalog fake, MessageBus bus) {

@@ -86,7 +86,7 @@ class BackfillIT {
       long lost = outages.count(SHARDS_ON_DISK_3);
       assertThat(lost).isPositive();
       outages.takeOffline("disk-3");
-      outages.awaitState("disk-3", "absent");
+      outages.awaitState("disk-3", "out");
       outages.awaitZero(SHARDS_WITHOUT_OTHER_COPY.formatted(4, "disk-3"));
       outages.awaitZero(SHARDS_WITHOUT_OTHER_COPY.formatted(1, "disk-3"));
       assertThat(outages.count(DUPLICATE_SHARDS)).isEqualTo(lost);
@@ -120,7 +120,7 @@ class BackfillIT {
       store.put(WIDE_BUCKET, "k", NodeS3Client.randomBytes(9, LARGE_BYTES));
       rest.awaitFullRedundancy();
       outages.takeOffline("disk-5");
-      outages.awaitState("disk-5", "away");
+      outages.awaitState("disk-5", "down");
       rest.post("/api/v1/origins/disk-5/mark-lost", "");
       outages.awaitState("disk-5", "lost");
       await("health error raised")

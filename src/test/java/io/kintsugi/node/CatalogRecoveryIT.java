@@ -68,7 +68,7 @@ class CatalogRecoveryIT {
 
       var result = rebuild(node);
       assertThat(result.exitCode()).as(result.output()).isZero();
-      assertThat(result.output()).contains("Catalog restored", "catalog: free");
+      assertThat(result.output()).contains("Catalog restored", "catalog: ready");
       long lastSeq = node.rest().get("/admin/catalog").at("/rebuild/to_seq").asLong();
       originalRows.assertSame(CatalogDump.capture(data), lastSeq);
       load.assertRecovered(node);
@@ -348,7 +348,7 @@ class CatalogRecoveryIT {
     if (flags.length == 0) {
       await("catalog fence lifted")
           .atMost(Duration.ofSeconds(20))
-          .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
+          .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
     }
     return result;
   }

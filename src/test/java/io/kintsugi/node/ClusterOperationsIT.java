@@ -174,7 +174,7 @@ class ClusterOperationsIT {
           .atMost(TIMEOUT)
           .untilAsserted(() -> {
             var catalog = rest.get("/admin/catalog");
-            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("free");
+            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("ready");
           });
       cluster.awaitOriginsUp(12);
       for (var node : cluster.nodesExcept()) {

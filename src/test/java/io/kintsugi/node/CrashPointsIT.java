@@ -173,7 +173,7 @@ class CrashPointsIT {
     node.rest().post("/admin/catalog/rebuild", "{}");
     await("catalog fence lifted")
         .atMost(Duration.ofSeconds(60))
-        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
+        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
   }
 
   private Path verticles() {

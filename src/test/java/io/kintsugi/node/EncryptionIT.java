@@ -522,7 +522,7 @@ class EncryptionIT {
     node.rest().post("/admin/catalog/rebuild", "{}");
     await("catalog fence lifted")
         .atMost(TIMEOUT)
-        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
+        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
 
     objects.forEach(Runnable::run);
     assertContent("rebuilt", "unjournaled", Mode.SSE_C, body);

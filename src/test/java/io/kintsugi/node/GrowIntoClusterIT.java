@@ -65,7 +65,7 @@ class GrowIntoClusterIT {
         RunningNode.start(
             cluster.data("n1"), "--origins", "3", "--postgres", database.revealUri())) {
       var rebuild = CliResult.run(Map.of("KINTSUGI_URL", single.httpUrl()), "rebuild-catalog");
-      assertThat(rebuild.out()).contains("catalog: free");
+      assertThat(rebuild.out()).contains("catalog: ready");
       single.terminate();
     }
     for (var name : List.of("n2", "n3")) {

@@ -100,7 +100,7 @@ class StoredDataCompatibilityIT {
           .atMost(TIMEOUT)
           .untilAsserted(() -> {
             var catalog = rest.get("/admin/catalog");
-            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("free");
+            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("ready");
           });
 
       var softly = new SoftAssertions();

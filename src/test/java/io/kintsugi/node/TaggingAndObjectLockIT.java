@@ -445,7 +445,7 @@ class TaggingAndObjectLockIT {
     node.rest().post("/admin/catalog/rebuild", "{}");
     await()
         .atMost(Duration.ofMinutes(2))
-        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
+        .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
     store = new NodeS3Client(node.s3Url());
     s3 = store.client();
 

@@ -139,7 +139,7 @@ class HedgedReadTest extends ObjectTestBase {
     down.forEach(origin -> origin.fault = Fault.UNREACHABLE);
     var failure = fixture.expectFailure(() -> fixture.getAsync("k", null, null, null));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(failure.detail("what")).isEqualTo("NO_ORIGIN_AVAILABLE");
+    assertThat(failure.detail("what")).isEqualTo("no-origin-available");
     assertThat(down)
         .allSatisfy(
             origin -> assertThat(failure.detail(origin.id)).isEqualTo(origin.id + " is down"));

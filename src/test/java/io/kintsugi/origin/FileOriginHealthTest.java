@@ -298,7 +298,7 @@ class FileOriginHealthTest {
                 OriginFileReadContract.HASH_FILE.at("nas"),
                 new HashFile("a", find("a"), 0, 60_000)))
         .satisfies(thrown ->
-            assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("unread"));
+            assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("file-unreadable"));
   }
 
   @Test

@@ -294,7 +294,7 @@ public final class RestBusStubs {
             AT,
             LATER,
             null);
-    return new JournalView(FenceCode.FREE, null, 42, 3, List.of("disk-1"), null, rebuild);
+    return new JournalView(FenceCode.READY, null, 42, 3, List.of("disk-1"), null, rebuild);
   }
 
   private static final OutageReport OUTAGES =

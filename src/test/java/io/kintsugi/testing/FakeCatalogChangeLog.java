@@ -125,7 +125,7 @@ public final class FakeCatalogChangeLog {
   }
 
   private JournalState state() {
-    var last = fenceStates.isEmpty() ? FenceCode.UNEXAMINED : fenceStates.getLast();
+    var last = fenceStates.isEmpty() ? FenceCode.CHECKING : fenceStates.getLast();
     return new JournalState(
         clusterId, seq, prunedSeq + 1, 2, rebuilding, new FenceState(last, null));
   }
@@ -135,7 +135,7 @@ public final class FakeCatalogChangeLog {
     long end = seq;
     if (end < request.afterSeq()) {
       throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "it ends at change " + end, "what", "behind");
+          FailureCode.UNAVAILABLE, "it ends at change " + end, "what", "catalog-behind");
     }
     this.readPositions.add(request.afterSeq());
     var list =

@@ -39,8 +39,8 @@ public final class CatalogFence {
     this.rollbackDetector = rollbackDetector;
     state =
         startFenced
-            ? new FenceState(FenceCode.UNEXAMINED, "it has not been compared with the origins yet")
-            : new FenceState(FenceCode.FREE, null);
+            ? new FenceState(FenceCode.CHECKING, "it has not been compared with the origins yet")
+            : new FenceState(FenceCode.READY, null);
   }
 
   public FenceState state() {
@@ -71,7 +71,7 @@ public final class CatalogFence {
 
   private static String recoveryHint(FenceCode code) {
     return switch (code) {
-      case UNEXAMINED -> "The node is starting. Try again shortly.";
+      case CHECKING -> "The node is starting. Try again shortly.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
       case FORKED ->
           "Run 'kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"

@@ -85,7 +85,7 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
         out,
         "uncertain: complete on the origins but not journaled; restored",
         rebuild.path("uncertain"));
-    printList(out, "not journaled and not restored", rebuild.path("not_adopted"));
+    printList(out, "not journaled and not restored", rebuild.path("not_imported"));
     if (done && !wasDryRun) {
       out.printf("catalog: %s%n", view.path("state").asText());
     }

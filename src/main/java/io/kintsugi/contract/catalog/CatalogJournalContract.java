@@ -109,7 +109,7 @@ public final class CatalogJournalContract {
   /// @param reason an explanation for operators; null if not fenced
   public record FenceState(FenceCode code, @Nullable String reason) {
     public boolean isUnfenced() {
-      return code == FenceCode.FREE;
+      return code == FenceCode.READY;
     }
   }
 

@@ -5,9 +5,9 @@ import io.kintsugi.contract.model.LabeledEnum;
 /// Whether the catalog is fenced, and for which reason.
 public enum FenceCode implements LabeledEnum {
   /// Not fenced.
-  FREE,
+  READY,
   /// Not yet compared with the journal on the origins.
-  UNEXAMINED,
+  CHECKING,
   /// Empty, although the origins hold data.
   LOST,
   /// The journal has later changes.

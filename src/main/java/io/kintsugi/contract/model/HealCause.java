@@ -1,6 +1,8 @@
 package io.kintsugi.contract.model;
 
-/// Why a heal task was queued.
+import java.util.Locale;
+
+/// Why a heal task was queued. The labels are stored in the catalog; users see [#publicName].
 public enum HealCause implements LabeledEnum {
   SCAN("scan"),
   READ("read"),
@@ -24,6 +26,10 @@ public enum HealCause implements LabeledEnum {
 
   HealCause(String label) {
     this.label = label;
+  }
+
+  public String publicName() {
+    return name().toLowerCase(Locale.ROOT);
   }
 
   public boolean isDamage() {

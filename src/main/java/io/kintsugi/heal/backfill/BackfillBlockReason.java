@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /// Tracks why the shards of origins that are out cannot be rebuilt elsewhere.
 public final class BackfillBlockReason {
   public static final String NO_SPARE_DOMAIN = "NO_SPARE_DOMAIN";
-  static final String TOO_MANY_ABSENT = "TOO_MANY_ABSENT";
+  static final String TOO_MANY_OUT = "TOO_MANY_OUT";
 
   private int neededOrigins;
   private long segments;
@@ -40,7 +40,7 @@ public final class BackfillBlockReason {
     neededOrigins = counts.needed();
     var originList = String.join(", ", outOrigins);
     if (counts.blocked() > 0) {
-      code = TOO_MANY_ABSENT;
+      code = TOO_MANY_OUT;
       segments = counts.blocked();
       message =
           "%s: %d origins are out (%s), which exceeds the redundancy of %s; restore an origin to resume rebuilding"

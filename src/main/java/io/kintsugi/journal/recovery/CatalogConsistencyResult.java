@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
 public record CatalogConsistencyResult(
     FenceCode code, @Nullable String reason, @Nullable String clusterId) {
   static final CatalogConsistencyResult CONSISTENT =
-      new CatalogConsistencyResult(FenceCode.FREE, null, null);
+      new CatalogConsistencyResult(FenceCode.READY, null, null);
 
   public boolean isConsistent() {
-    return code == FenceCode.FREE;
+    return code == FenceCode.READY;
   }
 
   public CatalogConsistencyResult withConcurrentWriterWarning() {

@@ -268,7 +268,7 @@ public final class CatalogRebuilder {
                 ? Future.succeededFuture()
                 : membershipStore.publish(membership))
         .compose(_ -> {
-          phase = RebuildPhase.ADOPTING;
+          phase = RebuildPhase.IMPORTING;
           return new UnjournaledVersionFinder(env, epoch, keys).adopt(adopted, notAdopted);
         })
         .compose(_ -> {

@@ -77,7 +77,7 @@ public final class CatalogResource {
         .put("gaps", new JsonArray(rebuild.gaps()))
         .put("refused", new JsonArray(rebuild.refused()))
         .put("uncertain", new JsonArray(rebuild.uncertain()))
-        .put("not_adopted", new JsonArray(rebuild.notAdopted()))
+        .put("not_imported", new JsonArray(rebuild.notAdopted()))
         .put("counts", counts)
         .put("started", ResponseEnvelope.time(rebuild.started()))
         .put("ended", ended == null ? null : ResponseEnvelope.time(ended))

@@ -12,7 +12,6 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
-import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
@@ -148,15 +147,11 @@ public final class HealResource {
 
   private static JsonObject backlogToJson(CauseBacklog backlog) {
     return new JsonObject()
-        .put("cause", label(backlog.cause()))
+        .put("cause", backlog.cause().publicName())
         .put("open", backlog.open())
         .put("running", backlog.running())
         .put("completed_last_minute", backlog.completedLastMinute())
         .put("reason", backlog.reason());
-  }
-
-  static String label(HealCause cause) {
-    return cause == HealCause.RESTRIPE ? "restripe" : cause.toString();
   }
 
   private static JsonObject toJson(HealTaskSummary heal) {
@@ -168,7 +163,7 @@ public final class HealResource {
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
         .put("mode", heal.mode().toString())
-        .put("cause", label(heal.cause()))
+        .put("cause", heal.cause().publicName())
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));
   }

@@ -228,7 +228,7 @@ public final class HealthResource {
           var catalog = cluster.result().value();
           var registered = nodes.result().value();
           return catalog != null
-              && !FenceCode.UNEXAMINED.label().equals(catalog.fenceCode())
+              && !FenceCode.CHECKING.label().equals(catalog.fenceCode())
               && registered != null
               && 2L * (env.bus().reachablePeers().size() + 1)
                   >= registered.rows().stream().filter(NodeRow::live).count();

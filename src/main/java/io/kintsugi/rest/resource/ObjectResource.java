@@ -293,7 +293,7 @@ public final class ObjectResource {
 
   private static JsonObject toJson(Repair repair) {
     return new JsonObject()
-        .put("cause", HealResource.label(repair.cause()))
+        .put("cause", repair.cause().publicName())
         .put("queued_at", ResponseEnvelope.time(repair.created()))
         .put("completed_at", ResponseEnvelope.timeOrNull(repair.completed()))
         .put("outcome", repair.outcome())

@@ -141,7 +141,7 @@ final class TaskCollector {
         policies.heal().autoHealEnabled() ? stopReason(policies) : "auto_heal_enabled is false";
     var eta = Progress.estimate(queue.completedLastMinute(), queue.open(), "", 60).etaSeconds();
     return healWork(kind, null, queue.running() > 0, pauseReason, queue.reason())
-        .withId("auto/" + HealResource.label(queue.cause()))
+        .withId("auto/" + queue.cause().publicName())
         .withProgress(new Progress(null, queue.open(), "segments", eta));
   }
 

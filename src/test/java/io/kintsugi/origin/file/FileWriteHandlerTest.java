@@ -199,7 +199,7 @@ class FileWriteHandlerTest {
     assertThat(Files.readAllBytes(files.resolve("a/new/film.mkv"))).isEqualTo(bytes);
     assertThat(find("a/new/film.mkv")).isEqualTo(fingerprint);
     assertThat(listFiles()).containsExactly("a/new/film.mkv");
-    assertFails(NOT_FOUND, () -> publish(stagingId, null), "draft");
+    assertFails(NOT_FOUND, () -> publish(stagingId, null), "staged-file");
   }
 
   @Test
@@ -305,10 +305,10 @@ class FileWriteHandlerTest {
     Files.writeString(files.resolve("file"), "x");
     Files.createDirectories(files.resolve("folder/inner"));
     Files.createSymbolicLink(files.resolve("out"), directory);
-    assertFails(CONFLICT, () -> begin("file/below", 1), "folder-is-file");
-    assertFails(CONFLICT, () -> begin("folder", 1), "file-is-folder");
-    assertFails(CONFLICT, () -> begin("out/cluster.key", 1), "folder-is-file");
-    assertFails(CONFLICT, () -> begin("out", 1), "file-is-folder");
+    assertFails(CONFLICT, () -> begin("file/below", 1), "parent-is-file");
+    assertFails(CONFLICT, () -> begin("folder", 1), "key-is-directory");
+    assertFails(CONFLICT, () -> begin("out/cluster.key", 1), "parent-is-file");
+    assertFails(CONFLICT, () -> begin("out", 1), "key-is-directory");
     for (var path :
         List.of("../x", "a/../../x", "/etc/passwd", "", "a//b", "a/", "a/.kintsugi-0.part")) {
       assertFails(INVALID_REQUEST, () -> begin(path, 1), "Invalid file path");

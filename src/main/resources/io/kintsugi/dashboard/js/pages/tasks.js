@@ -4,7 +4,7 @@ import { ActionButton, Card, Detail, Dialog, DialogButton, Empty, Field, FormDia
 import * as format from '../format.js';
 
 const PAGE_SIZE = 20;
-const CAUSES = { absent: 'Outage', surplus: 'Surplus copy', replace: 'Replaced origin', removed: 'Removed origin' };
+const CAUSES = { backfill: 'Outage', trim: 'Excess copy', replace: 'Replaced origin', removed: 'Removed origin' };
 const SCAN_MODES = [
   ['Quick', 'Quick: names and sizes'],
   ['Normal', 'Normal: also headers and footers'],
