@@ -225,7 +225,7 @@ components:
         automatic:
           type: array
           description: >-
-            Queued, running and ended heals that nobody requested, newest first; first page only
+            Queued, running and ended automatic heals, newest first; first page only
           items: {$ref: "#/components/schemas/HealTaskSummary"}
         active:
           type: array

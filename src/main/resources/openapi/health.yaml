@@ -84,8 +84,8 @@ components:
             catalog: {$ref: "#/components/schemas/Subsystem"}
             origins: {$ref: "#/components/schemas/Subsystem"}
             journal: {$ref: "#/components/schemas/Subsystem"}
-            federation: {$ref: "#/components/schemas/Subsystem"}
-          required: [scanner, heal, gc, metrics, catalog, origins, journal, federation]
+            trees: {$ref: "#/components/schemas/Subsystem"}
+          required: [scanner, heal, gc, metrics, catalog, origins, journal, trees]
           additionalProperties: false
       required: [status, version, uptime_seconds, subsystems]
       additionalProperties: false

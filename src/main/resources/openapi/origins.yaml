@@ -209,7 +209,7 @@ components:
         role:
           type: string
           enum: [shards, files]
-          description: Whether the origin stores shards or the plain files of federated buckets
+          description: Whether the origin stores shards or the plain files of trees
         id: {type: string}
         kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
         path: {type: string}
@@ -317,7 +317,7 @@ components:
         role:
           type: string
           enum: [shards, files]
-          description: Whether the origin stores shards or the plain files of federated buckets
+          description: Whether the origin stores shards or the plain files of trees
         id: {type: string}
         kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
         path: {type: string}
@@ -464,7 +464,7 @@ components:
           type: string
           enum: [shards, files]
           description: >-
-            Either shards (the default), or files to register existing files for federated buckets;
+            Either shards (the default), or files to register existing files for trees;
             a file origin never stores shards
         host: {$ref: "#/components/schemas/OriginSetting"}
         share: {$ref: "#/components/schemas/OriginSetting"}

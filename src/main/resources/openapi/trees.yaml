@@ -1,11 +1,11 @@
 tags:
-  - {name: trees, description: Federated buckets and their files}
+  - {name: trees, description: Trees and their files}
 
 paths:
   /api/v1/trees:
     get:
       operationId: listTrees
-      summary: List federated buckets
+      summary: List trees
       tags: [trees]
       x-permission: monitoring:read
       responses:
@@ -16,11 +16,11 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: getTree
-      summary: Get a federated bucket
+      summary: Get a tree
       tags: [trees]
       x-permission: monitoring:read
       responses:
@@ -31,7 +31,7 @@ paths:
           x-data: {$ref: "#/components/schemas/Tree"}
     put:
       operationId: putTree
-      summary: Create a federated bucket or replace its definition
+      summary: Create a tree or replace its definition
       tags: [trees]
       x-permission: admin
       parameters:
@@ -56,7 +56,7 @@ paths:
           x-data: {$ref: "#/components/schemas/Tree"}
     delete:
       operationId: deleteTree
-      summary: Remove a federated bucket without deleting its files
+      summary: Remove a tree without deleting its files
       tags: [trees]
       x-permission: admin
       responses:
@@ -67,7 +67,7 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: listTreeFiles
@@ -96,7 +96,7 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: getTreeFile
@@ -114,7 +114,7 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: getTreeMaintenanceStatus
@@ -138,7 +138,7 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: readTreeFile
@@ -230,7 +230,7 @@ paths:
       - name: name
         in: path
         required: true
-        description: Federated bucket name
+        description: Tree name
         schema: {type: string}
     get:
       operationId: listTreePending

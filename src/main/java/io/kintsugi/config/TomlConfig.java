@@ -106,8 +106,7 @@ record TomlConfig(
   /// The `[cache]` table.
   ///
   /// @param content off, remote or all
-  /// @param metadataCacheMb size of the cache that serves federated bucket metadata during an
-  ///   outage
+  /// @param metadataCacheMb size of the cache that serves tree metadata during an outage
   record Cache(
       @Nullable String content,
       @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
@@ -144,7 +143,7 @@ record TomlConfig(
 
     @JsonProperty @Nullable Double weight;
 
-    /// `shards`, or `files` for an origin that holds plain files of a federated bucket.
+    /// `shards`, or `files` for an origin that holds plain files of a tree.
     @JsonProperty @Nullable String role;
 
     private final Map<String, String> settings = new TreeMap<>();

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// Bus API for defining and reading federated buckets (trees).
+/// Bus API for defining and reading trees.
 ///
 /// A tree merges directories on several origins into one namespace and serves their plain files in
 /// place. S3 clients see it as a bucket; trees and regular buckets share one set of names. Requests
@@ -65,7 +65,7 @@ public final class TreeContract {
   /// @param priority lower values are preferred
   public record Source(String originId, String path, int priority) {}
 
-  /// The definition of a federated bucket.
+  /// The definition of a tree.
   ///
   /// @param version incremented on every change of the definition
   /// @param writes whether clients may write and delete files

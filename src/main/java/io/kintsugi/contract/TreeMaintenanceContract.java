@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// Bus API for background maintenance of federated buckets: periodic verification, healing of
-/// corrupt replicas and mirroring, as enabled by each tree's [MaintenancePolicy].
+/// Bus API for background maintenance of trees: periodic verification, healing of corrupt replicas
+/// and mirroring, as enabled by each tree's [MaintenancePolicy].
 public final class TreeMaintenanceContract {
   public static final Topic<CorruptionFound> CORRUPTION_FOUND =
       new Topic<>("federation.event.corruption-found.v1", CorruptionFound.class);

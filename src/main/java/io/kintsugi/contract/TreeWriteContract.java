@@ -13,8 +13,8 @@ import io.kintsugi.core.stream.StreamOffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Bus API for writing and deleting files in federated buckets. A read-only tree rejects changes
-/// with FORBIDDEN (`what=read-only`).
+/// Bus API for writing and deleting files in trees. A read-only tree rejects changes with FORBIDDEN
+/// (`what=read-only`).
 public final class TreeWriteContract {
   /// The internal bucket in which multipart uploads to trees are assembled.
   public static final String STAGING_BUCKET = ".trees";

@@ -39,8 +39,7 @@ import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Serves federated buckets (trees), which merge the plain files of several origins into one
-/// namespace.
+/// Serves trees, which merge the plain files of several origins into one namespace.
 ///
 /// Every node serves reads. Writes and maintenance run on one node at a time, because they exclude
 /// each other through an in-memory queue per key.

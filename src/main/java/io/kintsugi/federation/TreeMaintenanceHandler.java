@@ -85,7 +85,7 @@ final class TreeMaintenanceHandler {
         healer.isBusy() || synchronizer.isBusy()
             ? RunState.HEALING
             : verifier.isBusy() ? RunState.SCANNING : RunState.IDLE;
-    return new SubsystemStatus("federation", activity, env.clock().instant(), corruptionSummary());
+    return new SubsystemStatus("trees", activity, env.clock().instant(), corruptionSummary());
   }
 
   /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.

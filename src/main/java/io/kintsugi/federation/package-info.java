@@ -1,4 +1,4 @@
-/// Federated buckets (trees): a single namespace over the plain files of several origins.
+/// Trees (trees): a single namespace over the plain files of several origins.
 @NullMarked
 package io.kintsugi.federation;
 

@@ -253,7 +253,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         || operation instanceof S3Operation.ListObjectsV2;
   }
 
-  /// Retries a read of an unknown bucket, because a new federated bucket may not be cached yet.
+  /// Retries a read of an unknown bucket, because a new tree may not be cached yet.
   private Future<Void> retryAsFederated(
       S3RequestContext context, S3Operation operation, Throwable cause) {
     var bucket = operation.bucket();

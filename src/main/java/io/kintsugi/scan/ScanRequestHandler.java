@@ -121,7 +121,7 @@ final class ScanRequestHandler {
             return Future.failedFuture(failure);
           }
           var details = new HashMap<>(failure.details());
-          details.put("hint", "use 'trees verify' to check the files of a federated bucket");
+          details.put("hint", "use 'trees verify' to check the files of a tree");
           return Future.failedFuture(
               new KintsugiException(failure.code(), failure.text(), details).withCause(cause));
         });

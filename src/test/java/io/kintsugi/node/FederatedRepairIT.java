@@ -93,7 +93,7 @@ class FederatedRepairIT {
     return node.rest()
         .get("/status/health")
         .path("subsystems")
-        .path("federation")
+        .path("trees")
         .path("error_message")
         .asText("");
   }

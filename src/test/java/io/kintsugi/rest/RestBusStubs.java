@@ -242,8 +242,7 @@ public final class RestBusStubs {
     stub(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", RunState.SCANNING, AT, null));
     stub(HealContract.STATUS, _ -> new SubsystemStatus("heal", RunState.IDLE, AT, null));
     stub(
-        TreeMaintenanceContract.STATUS,
-        _ -> new SubsystemStatus("federation", RunState.IDLE, AT, null));
+        TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", RunState.IDLE, AT, null));
     stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
     stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", RunState.IDLE, AT, null));

@@ -20,7 +20,7 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import org.jspecify.annotations.Nullable;
 
-/// Stores and journals the S3 metadata of keys in federated buckets.
+/// Stores and journals the S3 metadata of keys in trees.
 public final class TreeObjectRepository {
   private static final int MAX_KEYS = 20_000;
 

@@ -36,8 +36,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the definitions of federated buckets (trees), which share a namespace with regular
-/// buckets.
+/// Stores the definitions of trees, which share a namespace with regular buckets.
 public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
   private static final int DEFAULT_REPLICAS = 2;

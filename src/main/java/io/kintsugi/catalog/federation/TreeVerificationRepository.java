@@ -18,8 +18,8 @@ import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import java.util.Objects;
 
-/// Stores the verification progress of federated buckets and lists their corrupt files. This state
-/// can be rediscovered, so it is not journaled.
+/// Stores the verification progress of trees and lists their corrupt files. This state can be
+/// rediscovered, so it is not journaled.
 public final class TreeVerificationRepository {
   private static final int MAX_PAGE_SIZE = 1_000;
 

@@ -39,7 +39,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Stores writes and deletes in federated buckets that have not reached every origin.
+/// Stores writes and deletes in trees that have not reached every origin.
 ///
 /// An intent that is still pending when its request ends is journaled. Otherwise, after losing the
 /// catalog, a deleted file could reappear when its origin returns.

@@ -1,5 +1,4 @@
-/// Metadata of federated buckets: definitions, file checksums, verification progress and write
-/// intents.
+/// Metadata of trees: definitions, file checksums, verification progress and write intents.
 @NullMarked
 package io.kintsugi.catalog.federation;
 

@@ -229,7 +229,7 @@ public final class OriginDefinitionRepository {
           if (!names.isEmpty() && !request.force()) {
             throw KintsugiException.of(
                     FailureCode.CONFLICT,
-                    "Cannot remove origin %s: it is used by the federated buckets %s"
+                    "Cannot remove origin %s: it is used by the trees %s"
                         .formatted(request.originId(), String.join(", ", names)),
                     FailureReason.ORIGIN)
                 .withDetails(

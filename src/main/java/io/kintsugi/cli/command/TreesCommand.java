@@ -21,7 +21,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi trees`: manages, lists and verifies federated buckets.
+/// `kintsugi trees`: manages, lists and verifies trees.
 @Command(
     name = "trees",
     mixinStandardHelpOptions = true,

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     mixinStandardHelpOptions = true,
     description = {
-      "Mounts a regular or federated bucket until Ctrl-C.",
+      "Mounts a bucket or tree until Ctrl-C.",
       "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml,"
           + " then the development defaults."
     })
@@ -176,7 +176,7 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
           "bucket " + bucket + " not found; see 'kintsugi buckets' and 'kintsugi trees'");
     }
     if (writes && !tree.path("writes").asBoolean()) {
-      throw new CliException("USAGE", "the federated bucket " + bucket + " is read-only");
+      throw new CliException("USAGE", "the tree " + bucket + " is read-only");
     }
   }
 

@@ -3,7 +3,7 @@ package io.kintsugi.cli.output;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 
-/// Prints the verification, corruption and mirroring status of a federated bucket.
+/// Prints the verification, corruption and mirroring status of a tree.
 public final class TreeVerificationPrinter {
   private TreeVerificationPrinter() {}
 

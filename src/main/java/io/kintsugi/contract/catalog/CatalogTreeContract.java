@@ -10,8 +10,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for federated buckets (trees), the checksums of their files and the root identities
-/// of their origins.
+/// Catalog RPCs for trees, the checksums of their files and the root identities of their origins.
 public final class CatalogTreeContract {
   /// Fails with CONFLICT (`what=bucket`) if a regular bucket has the name, or PRECONDITION_FAILED
   /// on a version mismatch.

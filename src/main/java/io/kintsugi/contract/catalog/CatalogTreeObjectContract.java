@@ -7,7 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for the S3 metadata of keys in federated buckets, which plain files cannot store.
+/// Catalog RPCs for the S3 metadata of keys in trees, which plain files cannot store.
 public final class CatalogTreeObjectContract {
   /// Returns the stored metadata of at most 20,000 keys, and that of their open write intents.
   public static final RpcMethod<FindTreeObjects, TreeObjects> FIND_TREE_OBJECTS =

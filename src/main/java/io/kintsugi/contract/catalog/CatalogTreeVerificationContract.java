@@ -9,7 +9,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for the verification progress and the corrupt files of federated buckets.
+/// Catalog RPCs for the verification progress and the corrupt files of trees.
 public final class CatalogTreeVerificationContract {
   /// Fails with CONFLICT (`what=lease`) while another node holds the verification's lease.
   public static final RpcMethod<SaveVerification, EmptyResponse> SAVE_VERIFICATION =

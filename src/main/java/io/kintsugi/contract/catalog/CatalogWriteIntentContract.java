@@ -11,9 +11,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for write intents: writes and deletes in federated buckets that have not reached
-/// every origin yet. Only the latest intent of a key is stored, and it is deleted once all origins
-/// have applied it.
+/// Catalog RPCs for write intents: writes and deletes in trees that have not reached every origin
+/// yet. Only the latest intent of a key is stored, and it is deleted once all origins have applied
+/// it.
 public final class CatalogWriteIntentContract {
   /// Stores an intent, replacing the key's previous one. Idempotent by id. Fails with CONFLICT
   /// (`what=key-busy`) while another intent is in progress, NOT_FOUND (`what=bucket`), or

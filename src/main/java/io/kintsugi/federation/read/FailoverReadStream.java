@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Streams a byte range of a federated file with backpressure, failing over between replicas
+/// Streams a byte range of a file of a tree with backpressure, failing over between replicas
 /// mid-read.
 ///
 /// A replica with the same hash takes over at the current offset. An unverified replica is read

@@ -30,7 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/// Opens a federated file for reading, trying its replicas in order of origin health, priority and
+/// Opens a file of a tree for reading, trying its replicas in order of origin health, priority and
 /// latency.
 public final class TreeFileReader {
   private static final int MAX_ATTEMPTS = 3;

@@ -1,4 +1,4 @@
-/// The read path of federated buckets: replica selection and mid-stream failover.
+/// The read path of trees: replica selection and mid-stream failover.
 @NullMarked
 package io.kintsugi.federation.read;
 

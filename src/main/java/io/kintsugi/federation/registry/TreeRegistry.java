@@ -114,9 +114,7 @@ public final class TreeRegistry {
           return found == null
               ? Future.failedFuture(
                   KintsugiException.of(
-                      FailureCode.NOT_FOUND,
-                      "Federated bucket " + name + " not found",
-                      FailureReason.BUCKET))
+                      FailureCode.NOT_FOUND, "Tree " + name + " not found", FailureReason.BUCKET))
               : Future.succeededFuture(found);
         });
   }

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/// Counts writes and deletes in federated buckets.
+/// Counts writes and deletes in trees.
 public final class TreeWriteMetrics {
   private static final Duration PERIOD = Duration.ofSeconds(1);
 

@@ -30,9 +30,7 @@ final class TreeWritePreconditions {
     if (!tree.writes()) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "Federated bucket "
-              + tree.name()
-              + " is read-only. Enable writes in its tree definition.",
+          "Tree " + tree.name() + " is read-only. Enable writes in its tree definition.",
           FailureReason.READ_ONLY);
     }
   }

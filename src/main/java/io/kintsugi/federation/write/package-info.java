@@ -1,4 +1,4 @@
-/// The write path of federated buckets: staged replicas, write intents and their replay.
+/// The write path of trees: staged replicas, write intents and their replay.
 @NullMarked
 package io.kintsugi.federation.write;
 

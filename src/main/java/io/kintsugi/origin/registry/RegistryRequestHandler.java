@@ -183,7 +183,7 @@ public final class RegistryRequestHandler {
       throw conflict(
           "Location %s overlaps %s"
               .formatted(DriverFactory.location(definition), OriginRegistry.describe(other)),
-          "Give each origin a separate location. A federated bucket can use a subdirectory of an"
+          "Give each origin a separate location. A tree can use a subdirectory of an"
               + " existing origin.");
     }
   }

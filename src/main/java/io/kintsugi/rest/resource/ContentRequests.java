@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
-/// Request handling that the content endpoints of buckets and federated buckets share.
+/// Request handling that the content endpoints of buckets and trees share.
 final class ContentRequests {
   private static final List<String> DIGEST_HEADERS =
       List.of("Content-MD5", "Content-Digest", "Repr-Digest");

@@ -253,7 +253,7 @@ public final class HealthResource {
     var gc = checkSubsystem("gc", GcContract.STATUS);
     var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
     var journal = checkSubsystem("journal", JournalContract.STATUS).map(this::describeJournal);
-    var trees = checkSubsystem("federation", TreeMaintenanceContract.STATUS);
+    var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
     var catalog =
         checkCritical(
                 "catalog",

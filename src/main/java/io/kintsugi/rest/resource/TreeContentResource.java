@@ -33,8 +33,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to download, upload and delete files in federated buckets, and to list changes
-/// that have not reached every origin.
+/// REST endpoints to download, upload and delete files in trees, and to list changes that have not
+/// reached every origin.
 public final class TreeContentResource {
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
   private static final int PARTIAL_CONTENT = 206;

@@ -26,8 +26,8 @@ import java.util.Objects;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to start verifying a federated bucket and to report verification, healing and
-/// mirroring progress.
+/// REST endpoints to start verifying a tree and to report verification, healing and mirroring
+/// progress.
 public final class TreeMaintenanceResource {
   private static final String OFF = "off";
 

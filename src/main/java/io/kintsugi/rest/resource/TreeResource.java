@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to manage federated buckets and to list their files and replicas.
+/// REST endpoints to manage trees and to list their files and replicas.
 public final class TreeResource {
 
   private static final int DEFAULT_PRIORITY = 100;

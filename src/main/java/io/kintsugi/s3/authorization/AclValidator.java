@@ -43,7 +43,7 @@ public record AclValidator(RuntimeEnvironment env) {
     if (acl.sharesBeyond(writer, rules.owner())) {
       throw S3GatewayException.of(
           S3ErrorCode.ACL_NOT_SUPPORTED,
-          "The files of a federated bucket cannot have ACLs. Use a bucket policy.");
+          "The files of a tree cannot have ACLs. Use a bucket policy.");
     }
   }
 }

@@ -12,7 +12,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
-/// Handles Get, Put and DeleteBucketCors for regular and federated buckets.
+/// Handles Get, Put and DeleteBucketCors for regular and trees.
 public final class CorsHandlers {
   private static final int MAX_DOCUMENT_BYTES = 64 * 1024;
 

@@ -45,7 +45,7 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Handles copies from or to a federated bucket by streaming the data through the gateway.
+/// Handles copies from or to a tree by streaming the data through the gateway.
 public final class TreeCopyHandlers {
   private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
 

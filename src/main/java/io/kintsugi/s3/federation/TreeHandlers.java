@@ -19,8 +19,8 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.Map;
 
-/// Routes S3 operations on federated buckets. These buckets have no versions or tags, and are
-/// read-only unless their tree allows writes.
+/// Routes S3 operations on trees. These buckets have no versions or tags, and are read-only unless
+/// their tree allows writes.
 public final class TreeHandlers {
   private final RuntimeEnvironment env;
   private final String region;
@@ -100,9 +100,7 @@ public final class TreeHandlers {
       case S3Operation.DeleteBucket(var bucket) ->
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
-              "A federated bucket cannot be deleted through S3. Run 'kintsugi trees remove "
-                  + bucket
-                  + "'.");
+              "A tree cannot be deleted through S3. Run 'kintsugi trees remove " + bucket + "'.");
       case S3Operation.CreateBucket create -> {
         BucketHandlers.respondToRepeatedCreate(context, create.bucket(), region);
         yield Future.succeededFuture();
@@ -110,7 +108,7 @@ public final class TreeHandlers {
       default ->
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
-              operation.getClass().getSimpleName() + " is not supported on federated buckets.");
+              operation.getClass().getSimpleName() + " is not supported on trees.");
     };
   }
 
@@ -120,8 +118,7 @@ public final class TreeHandlers {
         || head.headers().keySet().stream()
             .anyMatch(name -> name.startsWith(ObjectLockFormat.HEADER_PREFIX))) {
       throw S3GatewayException.of(
-          S3ErrorCode.NOT_IMPLEMENTED,
-          "Federated buckets support neither object tags nor Object Lock.");
+          S3ErrorCode.NOT_IMPLEMENTED, "Trees support neither object tags nor Object Lock.");
     }
   }
 
@@ -134,8 +131,7 @@ public final class TreeHandlers {
     return findTree(bucket)
         .map(tree -> {
           if (!tree.writes()) {
-            throw S3GatewayException.of(
-                S3ErrorCode.ACCESS_DENIED, "This federated bucket is read-only.");
+            throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "This tree is read-only.");
           }
           return tree;
         });

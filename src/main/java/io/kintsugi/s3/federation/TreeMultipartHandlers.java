@@ -35,9 +35,8 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Handles multipart uploads to federated buckets. Parts are staged as regular shards in an
-/// internal bucket. On completion, the staged object is written to the tree as one file and
-/// deleted.
+/// Handles multipart uploads to trees. Parts are staged as regular shards in an internal bucket. On
+/// completion, the staged object is written to the tree as one file and deleted.
 public final class TreeMultipartHandlers {
   private static final Logger LOG = LoggerFactory.getLogger(TreeMultipartHandlers.class);
 

@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Presents the files of a federated bucket as objects. The ETag serves as the version id.
+/// Presents the files of a tree as objects. The ETag serves as the version id.
 record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
   private static final String NULL_VERSION = "null";
 

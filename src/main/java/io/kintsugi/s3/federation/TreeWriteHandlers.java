@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Handles puts and deletes in federated buckets.
+/// Handles puts and deletes in trees.
 public final class TreeWriteHandlers {
 
   private final RuntimeEnvironment env;

@@ -1,4 +1,4 @@
-/// S3 operations on federated buckets, which expose the files of several origins as one tree.
+/// S3 operations on trees, which expose the files of several origins as one tree.
 @NullMarked
 package io.kintsugi.s3.federation;
 

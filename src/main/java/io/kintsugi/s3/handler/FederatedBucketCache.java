@@ -15,8 +15,8 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Caches the names of federated buckets for request routing. Regular and federated buckets share
-/// one namespace, so a stale cache can fail a request but never route it to the wrong data.
+/// Caches the names of trees for request routing. Regular and trees share one namespace, so a stale
+/// cache can fail a request but never route it to the wrong data.
 public final class FederatedBucketCache {
   private static final Logger LOG = LoggerFactory.getLogger(FederatedBucketCache.class);
   private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(5);
@@ -42,8 +42,7 @@ public final class FederatedBucketCache {
           return (Void) null;
         })
         .recover(cause -> {
-          LOG.debug(
-              "Failed to list federated buckets error={}", KintsugiException.from(cause).text());
+          LOG.debug("Failed to list trees error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }

@@ -7,7 +7,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
-/// Lists and reads the objects of either a regular or a federated bucket.
+/// Lists and reads the objects of either a regular or a tree.
 public interface ObjectSource {
   Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get);
 

@@ -72,7 +72,7 @@ public final class RequestEncryption {
   private static S3GatewayException treeUnsupported() {
     return S3GatewayException.of(
         S3ErrorCode.NOT_IMPLEMENTED,
-        "Federated buckets store ordinary files and do not support server-side encryption.");
+        "Trees store ordinary files and do not support server-side encryption.");
   }
 
   /// Returns the encryption that the headers or else the bucket's default request, or null.

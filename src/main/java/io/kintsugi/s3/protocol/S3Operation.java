@@ -62,7 +62,7 @@ public sealed interface S3Operation {
 
   record GetBucketLocation(String bucket) implements S3Operation {}
 
-  /// An operation on the CORS rules, which regular and federated buckets store alike.
+  /// An operation on the CORS rules, which regular and trees store alike.
   sealed interface BucketCors extends S3Operation {}
 
   record GetBucketCors(String bucket) implements BucketCors {}

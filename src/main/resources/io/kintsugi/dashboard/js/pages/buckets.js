@@ -7,13 +7,13 @@ import { Tolerance, layoutName } from './overview.js';
 
 const PAGE_SIZE = 100;
 
-/** Describes the bucket or federated bucket that the page shows. */
+/** Describes the bucket or tree that the page shows. */
 function locate(query) {
-  const federated = query.has('tree');
-  const name = query.get(federated ? 'tree' : 'bucket');
-  const link = federated ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`;
-  const api = federated ? url`/api/v1/trees/${name}` : url`/api/v1/buckets/${name}`;
-  return { name, federated, link, api, content: (key) => api + url`/content?key=${key}` };
+  const isTree = query.has('tree');
+  const name = query.get(isTree ? 'tree' : 'bucket');
+  const link = isTree ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`;
+  const api = isTree ? url`/api/v1/trees/${name}` : url`/api/v1/buckets/${name}`;
+  return { name, isTree, link, api, content: (key) => api + url`/content?key=${key}` };
 }
 
 function CreateBucketDialog() {
@@ -66,7 +66,7 @@ function BucketList() {
             empty=${html`<${Empty} icon="bucket" title="No buckets">Create one here or with any S3 client.<//>`} />`}
       <//>
     <//>
-    ${trees.length > 0 && html`<${Card} title="Federated buckets"><${Table} rows=${trees} columns=${treeColumns} /><//>`}`;
+    ${trees.length > 0 && html`<${Card} title="Trees"><${Table} rows=${trees} columns=${treeColumns} /><//>`}`;
 }
 
 function Breadcrumbs({ bucket, path }) {
@@ -119,7 +119,7 @@ function useUpload(bucket, prefix) {
 
 function Folder({ bucket, prefix, after }) {
   const listing = useResource(
-    `${bucket.api}/${bucket.federated ? 'files' : 'objects'}?delimiter=/&limit=${PAGE_SIZE}` +
+    `${bucket.api}/${bucket.isTree ? 'files' : 'objects'}?delimiter=/&limit=${PAGE_SIZE}` +
       (prefix ? url`&prefix=${prefix}` : '') + (after ? url`&after=${after}` : ''));
   const [progress, upload] = useUpload(bucket, prefix);
   const picker = useRef();
@@ -196,7 +196,7 @@ const COPY_COLUMNS = [
 ];
 
 function ObjectDetails({ bucket, objectKey: key, after }) {
-  const path = bucket.api + (bucket.federated ? url`/file?key=${key}` : url`/shards?key=${key}&start=${after ?? 0}`);
+  const path = bucket.api + (bucket.isTree ? url`/file?key=${key}` : url`/shards?key=${key}&start=${after ?? 0}`);
   // Every load reads the shards, so only events about this object trigger one.
   const details = useResource(path, [`object:${bucket.name}/${key}`], 0);
   const heal = () => request('POST', '/admin/heal/request', { bucket: bucket.name, object: key });
@@ -211,13 +211,13 @@ function ObjectDetails({ bucket, objectKey: key, after }) {
         <${ConfirmButton} style="btn-default" label="Delete" title="Delete this object?" action=${remove} done="Object deleted">
           Unless the bucket keeps versions, ${key} cannot be restored.
         <//>`}
-      ${can('admin') && !bucket.federated && html`<${ActionButton} style="btn-default" action=${heal} done="Heal requested">Verify and heal<//>`}
+      ${can('admin') && !bucket.isTree && html`<${ActionButton} style="btn-default" action=${heal} done="Heal requested">Verify and heal<//>`}
       <a class="btn btn-primary" id="download" href=${bucket.content(key)} download=${key.split('/').pop()}><${Icon} name="download" /> Download</a>
     <//>
     <${Loaded} resource=${details}>
       ${(object) => html`
-        <${Card} title=${bucket.federated ? 'Replicas' : 'Shard map'} id="shards">
-          ${bucket.federated
+        <${Card} title=${bucket.isTree ? 'Replicas' : 'Shard map'} id="shards">
+          ${bucket.isTree
             ? html`<${Table} rows=${object.copies} columns=${COPY_COLUMNS} />`
             : object.segments.map((segment) => html`<${Segment} segment=${segment} numbered=${object.segment_count > 1} />`)}
           ${object.segment_count === 0 && html`<${Empty} title="This object has no shards" />`}

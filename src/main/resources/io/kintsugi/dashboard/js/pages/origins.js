@@ -117,7 +117,7 @@ function OriginDialog({ id }) {
           <${Facts} items=${[
             ['Health', html`<${Health} origin=${origin} outage=${outage} />`],
             ['Location', origin.path],
-            ['Stores', origin.role === 'files' ? 'Files of federated buckets' : 'Shards'],
+            ['Stores', origin.role === 'files' ? 'Files of trees' : 'Shards'],
             ['Failure domain', origin.domain],
             ['Priority', origin.priority],
             ['Space', html`<${Space} origin=${origin} />`],
