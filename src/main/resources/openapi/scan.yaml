@@ -224,6 +224,32 @@ components:
       required: [issue_type, severity, bucket, object, version_id, description, detected_at]
       additionalProperties: false
 
+    ScanDevice:
+      type: object
+      description: An origin, checked as a device. Values that could not be determined are null.
+      properties:
+        origin: {type: string}
+        status:
+          type: string
+          enum: [healthy, degraded, unhealthy, unknown]
+          description: Unknown if the device could not be checked
+        reason: {type: [string, "null"], description: Why the status is not healthy}
+        checked_at: {type: string, format: date-time}
+        marker: {type: [string, "null"]}
+        writable: {type: [boolean, "null"]}
+        free_bytes: {type: [integer, "null"]}
+        free_inodes: {type: [integer, "null"]}
+        probe_latency_ms: {type: [number, "null"]}
+        device: {type: [string, "null"], description: The disk that stores a local origin}
+        io_errors:
+          type: [integer, "null"]
+          description: Errors that the kernel has counted since the disk was attached
+        smart: {type: string, enum: [passed, failing, unknown]}
+      required:
+        [origin, status, reason, checked_at, marker, writable, free_bytes, free_inodes,
+         probe_latency_ms, device, io_errors, smart]
+      additionalProperties: false
+
     ScanStatus:
       type: object
       properties:
@@ -246,6 +272,10 @@ components:
           items: {type: string}
           description: Origins whose shards could not be checked
         warning: {type: [string, "null"]}
+        devices:
+          type: array
+          items: {$ref: "#/components/schemas/ScanDevice"}
+          description: The scan's latest check of each shard origin; empty until the first has finished
         issues: {type: array, items: {$ref: "#/components/schemas/Issue"}}
         issues_by_severity:
           type: object
@@ -258,7 +288,7 @@ components:
         issues_next: {type: [string, "null"]}
       required:
         [scan_id, status, strategy, mode, priority, progress, created_at, ended_at, reason,
-         complete, unreachable_origins, warning, issues, issues_by_severity, issues_next]
+         complete, unreachable_origins, warning, devices, issues, issues_by_severity, issues_next]
       additionalProperties: false
 
     Scans:

@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -130,6 +131,7 @@ public final class ScanContract {
   ///
   /// @param reason why the scan failed, or what it is waiting for
   /// @param unreachableOrigins origins that hold shards the scan could not verify
+  /// @param devices the latest checks of the origins; null or empty until the first has finished
   public record ScanStatus(
       String scanId,
       ScanStrategy strategy,
@@ -140,8 +142,10 @@ public final class ScanContract {
       Instant created,
       @Nullable Instant ended,
       @Nullable String reason,
-      @Nullable List<String> unreachableOrigins) {
-    public ScanStatus {
+      @Nullable List<String> unreachableOrigins,
+ @Nullable List<DeviceCheck> devices) {
+ public ScanStatus {
+ devices = devices == null ? null : List.copyOf(devices);
       unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
     }
 

@@ -335,7 +335,10 @@ final class ScanCoordinator {
         yield false;
       }
       case ScanStateMachine.Scanning scanning -> {
-        reorderIfOutdated(run, scanning, currentPolicies.scan().priorityBuckets());
+        if (!run.deviceChecker().hasChecked()) {
+ checkDevices(run);
+ }
+ reorderIfOutdated(run, scanning, currentPolicies.scan().priorityBuckets());
         yield tryStartTask(run, scanning, currentPolicies);
       }
       case ScanStateMachine.Paused _, ScanStateMachine.Ended _ -> false;
@@ -397,6 +400,19 @@ final class ScanCoordinator {
     };
   }
 
+  /// Runs alongside the scan's tasks. After a failure, the next tick tries again.
+  private void checkDevices(ScanRun run) {
+    if (!run.deviceChecker().isRunning()) {
+      run.deviceChecker()
+          .checkAll()
+          .onSuccess(checks -> {
+            run.setDevices(checks);
+            schedule();
+          })
+          .onFailure(cause -> run.warn("Failed to check devices", KintsugiException.from(cause)));
+    }
+  }
+
   /// Moves the remaining units of the priority buckets to the front. The scan continues in its old
   /// order until they have been found.
   private void reorderIfOutdated(
@@ -425,7 +441,11 @@ final class ScanCoordinator {
     return switch (step.action()) {
       case ScanStateMachine.Action.Wait() -> false;
       case ScanStateMachine.Action.Finish() -> {
-        finish(run, ScanState.COMPLETED, null);
+        if (run.deviceChecker().hasCheckedRecently()) {
+ finish(run, ScanState.COMPLETED, null);
+ } else {
+ checkDevices(run);
+ }
         yield false;
       }
       case ScanStateMachine.Action.RunUnit action -> {

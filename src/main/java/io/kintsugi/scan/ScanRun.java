@@ -1,5 +1,7 @@
 package io.kintsugi.scan;
 
+import java.util.Objects;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
@@ -48,7 +50,9 @@ final class ScanRun {
   private final CommitWatermarkCache watermark;
   private final SequencedMap<Long, RunningTask> tasks = new LinkedHashMap<>();
   private final List<Issue> unsavedIssues = new ArrayList<>();
-  private ScanStateMachine state;
+  private final ScanDeviceChecker deviceChecker;
+ private List<DeviceCheck> devices;
+ private ScanStateMachine state;
   private long version;
   private long activeMillis;
   private long activeSinceNanos;
@@ -69,7 +73,10 @@ final class ScanRun {
     version = row.version();
     this.spec = spec;
     this.state = state;
-    activeMillis = ScanStateMachine.checkpointOf(state, 0).activeMillis();
+    var checkpoint = ScanStateMachine.checkpointOf(state, 0);
+ activeMillis = checkpoint.activeMillis();
+ devices = Objects.requireNonNullElse(checkpoint.devices(), List.of());
+ deviceChecker = new ScanDeviceChecker(env);
   }
 
   static ScanRun restore(RuntimeEnvironment env, ScanRow row) {
@@ -111,7 +118,7 @@ final class ScanRun {
         row.created(),
         row.ended(),
         checkpoint.reason(),
-        checkpoint.counters().unreachableOrigins());
+        checkpoint.counters().unreachableOrigins(), checkpoint.devices());
   }
 
   String scanId() {
@@ -175,6 +182,17 @@ final class ScanRun {
 
   void setPriorityBuckets(@Nullable List<String> buckets) {
     priorityBuckets = buckets;
+  }
+
+  ScanDeviceChecker deviceChecker() {
+    return deviceChecker;
+  }
+
+  void setDevices(List<DeviceCheck> checks) {
+    if (!(state instanceof ScanStateMachine.Ended)) {
+      devices = checks;
+      dirty = true;
+    }
   }
 
   void setFailures(int value) {
@@ -253,7 +271,7 @@ final class ScanRun {
         state instanceof ScanStateMachine.Ended || status == ScanState.PAUSED
             ? checkpoint.reason()
             : waitingReason,
-        counters.unreachableOrigins());
+        counters.unreachableOrigins(), devices);
   }
 
   /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
@@ -280,7 +298,7 @@ final class ScanRun {
     }
     dirty = false;
     var issues = List.copyOf(unsavedIssues);
-    var stateJson = JsonCodec.encodeToString(ScanStateMachine.checkpointOf(state, activeMillis()));
+    var stateJson = JsonCodec.encodeToString(ScanStateMachine.checkpointOf(state, activeMillis()).withDevices(devices));
     var request =
         new SaveScan(scanId, version, ScanStateMachine.statusOf(state), stateJson, issues);
     var saved =

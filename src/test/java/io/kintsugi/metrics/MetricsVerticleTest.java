@@ -148,11 +148,7 @@ class MetricsVerticleTest {
         ScanMode.NORMAL,
         Priority.NORMAL,
         ScanState.SCANNING,
-        progress,
-        AT,
-        null,
-        null,
-        null);
+        progress, AT, null, null, null, null);
   }
 
   private static OriginState origin(String id, MarkerState marker) {

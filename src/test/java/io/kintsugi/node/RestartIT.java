@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import org.junit.jupiter.api.DisplayName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -73,6 +74,9 @@ class RestartIT {
       store.put("kept", "object", body);
     }
     node.rest().put("/admin/policy/scan", "{\"bandwidth_limit_mbps\":77}");
+    var scanId = node.rest().startScan("Quick");
+    var devices = node.rest().awaitScan(scanId).path("devices");
+    assertThat(devices).isNotEmpty();
     assertThat(node.terminate()).isLessThan(Duration.ofSeconds(15));
     assertThat(node.exitCode()).isIn(0, 143);
     assertThat(data.resolve("postgres/data/postmaster.pid")).doesNotExist();
@@ -83,6 +87,42 @@ class RestartIT {
     }
     assertThat(node.rest().get("/admin/policy/scan").path("bandwidth_limit_mbps").asInt())
         .isEqualTo(77);
+ assertThat(node.rest().scan(scanId).path("devices")).as("A15: device checks").isEqualTo(devices);
+    assertThat(node.rest().deepScanIssues()).isEmpty();
+  }
+
+  @Test
+  @DisplayName("A1: a stopped system serves data, stays stopped across a restart and heals once started")
+  void stopSuspendsScansAndHealsUntilStart() throws Exception {
+    var body = NodeS3Client.randomBytes(2, 1_000_000);
+    assertThat(node.rest().post("/admin/system/stop", "").path("status").asText()).isEqualTo("Stopped");
+    String scanId;
+    String healId;
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.createBucket("stopped");
+      store.put("stopped", "object", body);
+      node.rest().awaitFullRedundancy();
+      Files.delete(new NodeShardFiles(data).shards("stopped", "object").getFirst());
+      assertThat(store.get("stopped", "object")).isEqualTo(body);
+      scanId = node.rest().startScan("Deep");
+      healId = node.rest().post("/admin/heal/request", "{\"bucket\":\"stopped\",\"object\":\"object\"}").path("heal_request_id").asText();
+
+      node.terminate();
+      node.restart();
+      // Longer than the intervals at which scans and heals look for work.
+      await().during(Duration.ofSeconds(3)).atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+        assertThat(node.rest().scan(scanId).path("reason").asText()).isEqualTo("Waiting for the system to be started");
+        assertThat(node.rest().get("/admin/heal/" + healId + "/status").path("status").asText()).isEqualTo("Queued");
+      });
+      assertThat(node.rest().get("/status/health").path("status").asText()).isEqualTo("Stopped");
+      try (var restarted = new NodeS3Client(node.s3Url())) {
+        assertThat(restarted.get("stopped", "object")).isEqualTo(body);
+      }
+    } finally {
+      node.rest().post("/admin/system/start", "{}");
+    }
+    assertThat(node.rest().awaitHeal(healId).at("/result/success").asBoolean()).isTrue();
+    assertThat(node.rest().awaitScan(scanId).path("complete").asBoolean()).isTrue();
     assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.ClusterContract.NodeList;
@@ -380,13 +381,10 @@ public final class RestBusStubs {
         Priority.HIGH,
         ScanState.SCANNING,
         progress,
-        AT,
-        null,
-        null,
-        List.of());
-  }
+        AT, null, null, List.of(), List.of());
+ }
 
-  public static ScanStatus incompleteScan() {
+ public static ScanStatus incompleteScan() {
     var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
     return new ScanStatus(
         "scan-9",
@@ -398,7 +396,8 @@ public final class RestBusStubs {
         AT,
         LATER,
         null,
-        List.of("disk-3", "disk-4"));
+        List.of("disk-3", "disk-4"),
+  List.of(new DeviceCheck("disk-1", HealthStatus.HEALTHY, null, AT, MarkerState.OURS, true, 1L << 30, 5_000L, 0.42, "sda", new DeviceHealth(DeviceHealth.SmartStatus.PASSED, 2L, List.of())), DeviceCheck.unknown("disk-3", "no response within 10 s", AT)));
   }
 
   private void stubHeals() {

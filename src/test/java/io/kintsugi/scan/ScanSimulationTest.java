@@ -1,5 +1,11 @@
 package io.kintsugi.scan;
 
+import org.junit.jupiter.api.DisplayName;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.DeviceHealth;
+import io.kintsugi.contract.origin.DeviceCheck;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
@@ -270,5 +276,42 @@ class ScanSimulationTest {
     simulation.advance(Duration.ofSeconds(4));
     assertThat(status(id).status()).isEqualTo(ScanState.COMPLETED);
     assertThat(status(id).progress().objectsScanned()).isEqualTo(5);
+  }
+
+  /// Only the first origin responds. The second hangs, and the others have no handler.
+  private void serveDeviceChecks() throws Exception {
+    simulation.run(env -> {
+      env.bus().handle(OriginContract.CHECK_DEVICE.at("disk-a"), _ -> Future.succeededFuture(
+          new DeviceCheck("disk-a", HealthStatus.HEALTHY, null, env.clock().instant(), MarkerState.OURS, true, 1L, 1L, 1.0, null, DeviceHealth.UNKNOWN)));
+      env.bus().handle(OriginContract.CHECK_DEVICE.at("disk-b"), _ -> Promise.<DeviceCheck>promise().future());
+    });
+  }
+
+  @Test
+  @DisplayName("A15: a hung device is reported as unknown and does not hold up the scan's tasks")
+  void reportsHungDeviceAsUnknown() throws Exception {
+    storePartitions(2);
+    readsPerUnit = _ -> 1;
+    serveDeviceChecks();
+    var id = startScan();
+    simulation.advance(Duration.ofMillis(100));
+    assertThat(status(id).progress().objectsScanned()).isEqualTo(2);
+    simulation.advance(Duration.ofSeconds(10));
+    assertThat(status(id).status()).isEqualTo(ScanState.COMPLETED);
+    assertThat(status(id).devices()).hasSize(6).filteredOn(check -> check.status() != HealthStatus.UNKNOWN).map(DeviceCheck::originId).containsExactly("disk-a");
+  }
+
+  @Test
+  void longScanChecksDevicesAgainBeforeItEnds() throws Exception {
+    storePartitions(1);
+    readsPerUnit = _ -> 12;
+    setPolicy(1, 1);
+    serveDeviceChecks();
+    var id = startScan();
+    simulation.advance(Duration.ofSeconds(11));
+    var first = Objects.requireNonNull(status(id).devices()).getFirst();
+    simulation.advance(Duration.ofSeconds(76));
+    assertThat(status(id).status()).isEqualTo(ScanState.COMPLETED);
+    assertThat(Objects.requireNonNull(status(id).devices()).getFirst().checkedAt()).isAfter(first.checkedAt().plusSeconds(70));
   }
 }

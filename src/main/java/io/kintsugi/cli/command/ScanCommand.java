@@ -208,7 +208,8 @@ public final class ScanCommand extends Subcommand {
     if (scan.hasNonNull("warning")) {
       out.println("  INCOMPLETE: " + scan.path("warning").asText());
     }
-    if (scan.path("issues").isEmpty()) {
+    printDevices(out, scan);
+ if (scan.path("issues").isEmpty()) {
       return;
     }
     var table = new TextTable("SEVERITY", "ISSUE", "OBJECT", "DESCRIPTION");
@@ -218,6 +219,27 @@ public final class ScanCommand extends Subcommand {
           issue.path("issue_type").asText(),
           issue.path("bucket").asText() + "/" + issue.path("object").asText(),
           issue.path("description").asText());
+    }
+    table.print(out, "  ");
+  }
+
+  private static void printDevices(PrintStream out, JsonNode scan) {
+    if (scan.path("devices").isEmpty()) {
+      return;
+    }
+    var table = new TextTable("ORIGIN", "STATUS", "MARKER", "WRITABLE", "FREE", "INODES", "PROBE", "I/O ERRORS", "SMART", "REASON");
+    for (var device : scan.path("devices")) {
+      table.row(
+          device.path("origin").asText(),
+          device.path("status").asText(),
+          device.path("marker").asText("-"),
+          device.hasNonNull("writable") ? (device.path("writable").asBoolean() ? "yes" : "no") : "-",
+          device.hasNonNull("free_bytes") ? UnitFormat.bytes(device.path("free_bytes").asLong()) : "-",
+          device.path("free_inodes").asText("-"),
+          device.hasNonNull("probe_latency_ms") ? String.format(Locale.ROOT, "%.1f ms", device.path("probe_latency_ms").asDouble()) : "-",
+          device.path("io_errors").asText("-"),
+          device.path("smart").asText(),
+          device.path("reason").asText(""));
     }
     table.print(out, "  ");
   }

@@ -40,6 +40,10 @@ public final class OriginContract {
   public static final RpcMethod<CheckOrigin, OriginState> CHECK_ORIGIN =
       new RpcMethod<>("origin.call.check-origin.v1", CheckOrigin.class, OriginState.class);
 
+  /// Probes a shard origin and inspects its disk. Addressed with `at(originId)`.
+  public static final RpcMethod<CheckOrigin, DeviceCheck> CHECK_DEVICE =
+      new RpcMethod<>("origin.call.check-device.v1", CheckOrigin.class, DeviceCheck.class);
+
   /// Initializes a blank origin with a new incarnation. Its previous shards then count as missing.
   public static final RpcMethod<ReplaceOrigin, OriginState> REPLACE_ORIGIN =
       new RpcMethod<>(

@@ -20,11 +20,12 @@ import org.slf4j.LoggerFactory;
 /// Reads the kernel's error counter and the SMART data of one disk. Calls block and must not
 /// overlap.
 ///
-/// The kernel also counts harmless errors, such as unsupported commands, so only a burst between
-/// two inspections counts as failure. It is reported for a day.
+/// The kernel also counts harmless errors, such as unsupported commands, so only a burst within
+/// about ten minutes counts as failure. It is reported for a day.
 public final class DeviceInspector {
   private static final Logger LOG = LoggerFactory.getLogger(DeviceInspector.class);
-  private static final long ERROR_BURST = 20;
+  static final Duration INTERVAL = Duration.ofMinutes(10);
+ private static final long ERROR_BURST = 20;
   private static final Duration BURST_MEMORY = Duration.ofDays(1);
   private static final Duration SMARTCTL_TIMEOUT = Duration.ofSeconds(20);
   private static final int MAX_OUTPUT_BYTES = 1 << 20;
@@ -34,7 +35,8 @@ public final class DeviceInspector {
   private final String searchPath;
   private SmartReport smart = SmartReport.UNKNOWN;
   private @Nullable Long lastErrors;
-  private Instant lastBurst = Instant.EPOCH;
+  private Instant lastErrorsAt = Instant.EPOCH;
+ private Instant lastBurst = Instant.EPOCH;
 
   /// @param device a name such as `sda`, or `major:minor`
   public DeviceInspector(String device) {
@@ -58,10 +60,15 @@ public final class DeviceInspector {
       smart = report;
     }
     var errors = readErrorCount();
-    if (errors != null && lastErrors != null && errors - lastErrors >= ERROR_BURST) {
+    boolean burst = errors != null && lastErrors != null && errors - lastErrors >= ERROR_BURST;
+    if (burst) {
       lastBurst = now;
     }
-    lastErrors = errors;
+    // Frequent inspections must not split a burst into harmless parts.
+    if (burst || lastErrors == null || Duration.between(lastErrorsAt, now).abs().compareTo(INTERVAL) >= 0) {
+      lastErrors = errors;
+      lastErrorsAt = now;
+    }
     var problems = new ArrayList<>(smart.problems());
     if (now.isBefore(lastBurst.plus(BURST_MEMORY))) {
       problems.add("the kernel counted a burst of I/O errors at " + lastBurst);

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.vertx.core.Future;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Context;
@@ -8,18 +9,18 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Inspects an origin's disk every ten minutes, driven by the origin's probes. At most one
-/// inspection runs at a time, so a hung disk occupies one worker thread. Confined to the origin's
-/// context.
+/// Inspects an origin's disk every ten minutes, driven by the origin's probes, and on request. At
+/// most one inspection runs at a time, so a hung disk occupies one worker thread. Confined to the
+/// origin's context.
 public final class DeviceMonitor {
-  private static final Duration INTERVAL = Duration.ofMinutes(10);
+  
 
   private final Context context;
   private final RuntimeEnvironment env;
   private final Consumer<DeviceHealth> listener;
   private @Nullable DeviceInspector inspector;
   private @Nullable String incarnation;
-  private boolean running;
+  private Future<DeviceHealth> latest = Future.succeededFuture(DeviceHealth.UNKNOWN);
   private long dueNanos;
 
   public DeviceMonitor(Context context, RuntimeEnvironment env, Consumer<DeviceHealth> listener) {
@@ -28,26 +29,29 @@ public final class DeviceMonitor {
     this.listener = listener;
   }
 
-  /// Starts an inspection if one is due. A replaced disk starts without history.
+  /// Starts an inspection if one is due.
   public void onProbe(String device, @Nullable String probedIncarnation) {
-    if (running) {
-      return;
+    if (!isInspecting(device, probedIncarnation) || env.nanos() - dueNanos >= 0) {
+      inspect(device, probedIncarnation);
     }
-    if (inspector == null
-        || !inspector.device().equals(device)
-        || !Objects.equals(incarnation, probedIncarnation)) {
-      inspector = new DeviceInspector(device);
-      incarnation = probedIncarnation;
-    } else if (env.nanos() - dueNanos < 0) {
-      return;
+  }
+
+  /// Starts an inspection or joins the running one. A replaced disk starts without history.
+  public Future<DeviceHealth> inspect(String device, @Nullable String probedIncarnation) {
+    boolean sameDisk = isInspecting(device, probedIncarnation);
+    if (!latest.isComplete()) {
+      return sameDisk ? latest : Future.failedFuture("the previous disk is still being inspected");
     }
-    running = true;
-    dueNanos = env.nanos() + INTERVAL.toNanos();
-    var current = inspector;
+    var current = sameDisk ? Objects.requireNonNull(inspector) : new DeviceInspector(device);
+    inspector = current;
+    incarnation = probedIncarnation;
+    dueNanos = env.nanos() + DeviceInspector.INTERVAL.toNanos();
     var now = env.clock().instant();
-    context
-        .executeBlocking(() -> current.inspect(now), false)
-        .onComplete(_ -> running = false)
-        .onSuccess(health -> listener.accept(Objects.requireNonNull(health)));
+    latest = context.executeBlocking(() -> current.inspect(now), false);
+    return latest.onSuccess(listener::accept);
+  }
+
+  private boolean isInspecting(String device, @Nullable String probedIncarnation) {
+    return inspector != null && inspector.device().equals(device) && Objects.equals(incarnation, probedIncarnation);
   }
 }

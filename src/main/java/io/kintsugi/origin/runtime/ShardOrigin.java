@@ -1,5 +1,9 @@
 package io.kintsugi.origin.runtime;
 
+import io.kintsugi.contract.origin.DeviceHealth;
+import io.kintsugi.contract.origin.DeviceCheck;
+import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
@@ -39,6 +43,8 @@ public final class ShardOrigin extends AbstractOrigin {
   /// The part of the reserve that compaction must leave free, for the journal.
   private static final double COMPACTION_FLOOR = 1.0 / 16;
 
+  private static final Duration INSPECTION_WAIT = Duration.ofSeconds(5);
+
   private final KeyRing keys;
   private final OriginInitializer initializer;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
@@ -53,6 +59,9 @@ public final class ShardOrigin extends AbstractOrigin {
 
   private Runnable backendChangeListener = () -> {};
   private Ownership ownership = Ownership.UNKNOWN;
+
+  /// Unlike `ownership`, this includes inconclusive results.
+  private Ownership lastProbeResult = Ownership.UNKNOWN;
 
   /// The declared size of the writes in progress.
   private long claimedBytes;
@@ -154,7 +163,26 @@ public final class ShardOrigin extends AbstractOrigin {
         });
   }
 
+  /// Probes the origin and inspects its disk.
+  public Future<DeviceCheck> checkDevice() {
+    return check()
+        .compose(_ -> {
+          var result = lastProbeResult;
+          var report = healthReport();
+          var probe = result.probe();
+          Future<DeviceHealth> inspection =
+              result.failureReason() == null && probe != null && probe.device() != null
+                  ? deviceMonitor.inspect(probe.device(), result.incarnation())
+                  : Future.succeededFuture(DeviceHealth.UNKNOWN);
+          return inspection
+              .timeout(INSPECTION_WAIT.toMillis(), TimeUnit.MILLISECONDS)
+              .transform(inspected ->
+                  Future.succeededFuture(DeviceAssessment.assess(result, report, inspected.result(), env.clock().instant())));
+        });
+  }
+
   private void applyProbe(Ownership result, long nanos) {
+    lastProbeResult = result;
     if (result.inconclusiveReason() != null) {
       healthTracker.recordInconclusive(String.valueOf(result.inconclusiveReason()));
       return;

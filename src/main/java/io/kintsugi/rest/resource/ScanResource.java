@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.Progress;
@@ -170,14 +171,31 @@ public final class ScanResource {
       counts.put(JsonNumbers.SEVERITIES.get(i), issues.bySeverity().get(i));
     }
     var after = issues.nextAfter();
-    return toJson(scan)
-        .put("issues", list)
+    List<DeviceCheck> devices = Objects.requireNonNullElse(scan.devices(), List.of());
+ return toJson(scan).put("devices", devices.stream().map(ScanResource::toJson).toList()).put("issues", list)
         .put("issues_by_severity", counts)
         .put(
             "issues_next",
             after == null
                 ? null
                 : "/admin/scan/" + scan.scanId() + "/status?issues_after=" + after);
+  }
+
+  private static JsonObject toJson(DeviceCheck check) {
+    var probeMillis = check.probeMillis();
+    return new JsonObject()
+        .put("origin", check.originId())
+        .put("status", check.status().label())
+        .put("reason", check.reason())
+        .put("checked_at", ResponseEnvelope.time(check.checkedAt()))
+        .put("marker", check.marker() == null ? null : check.marker().label())
+        .put("writable", check.writable())
+        .put("free_bytes", check.freeBytes())
+        .put("free_inodes", check.freeInodes())
+        .put("probe_latency_ms", probeMillis == null ? null : JsonNumbers.rounded(probeMillis))
+        .put("device", check.device())
+        .put("io_errors", check.health().ioErrors())
+        .put("smart", check.health().smart().label());
   }
 
   private static JsonObject toJson(Issue issue) {

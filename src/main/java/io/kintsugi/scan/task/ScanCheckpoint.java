@@ -1,5 +1,6 @@
 package io.kintsugi.scan.task;
 
+import io.kintsugi.contract.origin.DeviceCheck;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.core.Pure;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param watermark the commit watermark when a smart scan started, otherwise null
 /// @param nextUnits the ids of the units that follow `lastUnit` in a smart scan; null in other
 ///   scans and in older checkpoints
+/// @param devices the latest device checks; null until they are added for saving
 @Pure
 public record ScanCheckpoint(
     @JsonProperty("begun") boolean started,
@@ -36,7 +38,8 @@ public record ScanCheckpoint(
     Map<String, String> incarnations,
     @Nullable String reason,
     @Nullable Instant watermark,
-    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<String> nextUnits) {
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<String> nextUnits,
+ @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<DeviceCheck> devices) {
   public static final ScanCheckpoint INITIAL = initial(0, 0);
 
   public ScanCheckpoint {
@@ -62,7 +65,11 @@ public record ScanCheckpoint(
         incarnations,
         reason,
         watermark,
-        nextUnits);
+        nextUnits, devices);
+ }
+
+  public ScanCheckpoint withDevices(List<DeviceCheck> checks) {
+    return new ScanCheckpoint(started, priorityUnits, lastUnit, inPriorityUnits, counters, objectsTotal, bytesTotal, fraction, activeMillis, incarnations, reason, watermark, nextUnits, checks.isEmpty() ? null : checks);
   }
 
   ScanCheckpoint withReason(String endReason) {
@@ -79,8 +86,8 @@ public record ScanCheckpoint(
         incarnations,
         endReason,
         watermark,
-        nextUnits);
-  }
+        nextUnits, devices);
+ }
 
   /// Returns a checkpoint for a scan that has not finished any unit yet.
   public static ScanCheckpoint planned(
@@ -97,7 +104,6 @@ public record ScanCheckpoint(
         0,
         Map.of(),
         null,
-        watermark,
-        null);
-  }
+        watermark, null, null);
+ }
 }

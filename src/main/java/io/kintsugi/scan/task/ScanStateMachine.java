@@ -119,8 +119,7 @@ public sealed interface ScanStateMachine {
             checkpoint.activeMillis(),
             origins,
             null,
-            checkpoint.watermark(),
-            null),
+            checkpoint.watermark(), null, null),
         List.copyOf(all),
         priorityUnits.size(),
         position,
@@ -336,7 +335,7 @@ public sealed interface ScanStateMachine {
         checkpoint.incarnations(),
         null,
         checkpoint.watermark(),
-        checkpoint.watermark() == null ? null : nextUnits(scanning));
+        checkpoint.watermark() == null ? null : nextUnits(scanning), null);
   }
 
   private static List<String> nextUnits(Scanning scanning) {

@@ -78,4 +78,14 @@ class DeviceInspectorTest {
     assertThat(inspector.inspect(NOW.plus(Duration.ofHours(23))).problems()).hasSize(1);
     assertThat(inspector.inspect(NOW.plus(Duration.ofHours(25))).problems()).isEmpty();
   }
+
+  @Test
+  void frequentInspectionsDoNotHideBurst() throws IOException {
+    var counter = Files.createDirectories(root.resolve("sda/device")).resolve("ioerr_cnt");
+    var inspector = inspector();
+    for (int minute = 0; minute <= 4; minute++) {
+      Files.writeString(counter, Integer.toString(5 * minute));
+      assertThat(inspector.inspect(NOW.plus(Duration.ofMinutes(minute))).problems()).hasSize(minute < 4 ? 0 : 1);
+    }
+  }
 }
