@@ -1,6 +1,5 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -10,6 +9,7 @@ import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -143,9 +143,9 @@ public final class ScanContract {
       @Nullable Instant ended,
       @Nullable String reason,
       @Nullable List<String> unreachableOrigins,
- @Nullable List<DeviceCheck> devices) {
- public ScanStatus {
- devices = devices == null ? null : List.copyOf(devices);
+      @Nullable List<DeviceCheck> devices) {
+    public ScanStatus {
+      devices = devices == null ? null : List.copyOf(devices);
       unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
     }
 

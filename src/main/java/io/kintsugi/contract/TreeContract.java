@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -88,6 +89,11 @@ public final class TreeContract {
 
     public MaintenancePolicy effectiveMaintenance() {
       return maintenance == null ? MaintenancePolicy.defaults(writes) : maintenance;
+    }
+
+    /// Returns the limit for verifying and copying the tree's files.
+    public FileRateLimit rateLimit() {
+      return new FileRateLimit(effectiveMaintenance().bytesPerSecond(), name);
     }
   }
 

@@ -8,6 +8,7 @@ import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.federation.lookup.FileLocator;
@@ -67,7 +68,8 @@ public final class FederationVerticle extends VerticleBase {
     var replicaVerifier = new ReplicaVerifier(env, corruptReplicas);
     var hasher =
         new BackgroundFileHasher(
-            replicaVerifier, config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND));
+            replicaVerifier,
+            FileRateLimit.fixed(config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND)));
     var locator = new FileLocator(env, origins, metadataLoader, hasher, registry);
     var offlineCache = new OfflineCacheClient(env);
     var stallTimeout =

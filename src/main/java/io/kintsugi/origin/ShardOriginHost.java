@@ -172,7 +172,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         OriginContract.ACQUIRE_BANDWIDTH.at(id),
         request -> origin.throttle().acquire(request.bytes()).map(new EmptyResponse()));
     bus.handle(OriginContract.CHECK_DEVICE.at(id), _ -> origin.checkDevice());
- bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
+    bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
     bus.handle(LIST_PARTITIONS.at(id), request -> listPartitions(origin, request.incarnation()));
     bus.handle(LIST_PACKS.at(id), request -> listWithRetry(origin, () -> packs.list(request)));

@@ -31,9 +31,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -134,6 +136,11 @@ final class RetentionSweep {
   }
 
   private Future<Void> applySavedPolicies() {
+    return sweepRemainingBuckets(new HashSet<>());
+  }
+
+  /// Repeats until no bucket is left, because rules may be added while the sweep runs.
+  private Future<Void> sweepRemainingBuckets(Set<String> swept) {
     return listBuckets()
         .compose(buckets ->
             loadGlobalPolicy()
@@ -142,11 +149,12 @@ final class RetentionSweep {
                   if (!policy.rules().isEmpty()) {
                     names.addAll(buckets.withGlobalRules());
                   }
-                  return sweepBuckets(names, null);
-                }))
-        // The policy may have changed while the buckets were swept.
-        .compose(_ -> loadGlobalPolicy())
-        .compose(this::sweepHistory);
+                  names.removeAll(swept);
+                  swept.addAll(names);
+                  return names.isEmpty() || !isRunning()
+                      ? sweepHistory(policy)
+                      : sweepBuckets(names, null).compose(_ -> sweepRemainingBuckets(swept));
+                }));
   }
 
   private Future<Void> previewGlobal(RetentionPolicy policy) {
@@ -173,7 +181,7 @@ final class RetentionSweep {
 
   private Future<Void> sweepBuckets(
       List<String> buckets, @Nullable List<RetentionRule> dryRunRules) {
-    bucketsTotal = buckets.size();
+    bucketsTotal += buckets.size();
     return SequentialFutures.forEach(
         buckets,
         bucket ->

@@ -336,9 +336,9 @@ final class ScanCoordinator {
       }
       case ScanStateMachine.Scanning scanning -> {
         if (!run.deviceChecker().hasChecked()) {
- checkDevices(run);
- }
- reorderIfOutdated(run, scanning, currentPolicies.scan().priorityBuckets());
+          checkDevices(run);
+        }
+        reorderIfOutdated(run, scanning, currentPolicies.scan().priorityBuckets());
         yield tryStartTask(run, scanning, currentPolicies);
       }
       case ScanStateMachine.Paused _, ScanStateMachine.Ended _ -> false;
@@ -442,10 +442,10 @@ final class ScanCoordinator {
       case ScanStateMachine.Action.Wait() -> false;
       case ScanStateMachine.Action.Finish() -> {
         if (run.deviceChecker().hasCheckedRecently()) {
- finish(run, ScanState.COMPLETED, null);
- } else {
- checkDevices(run);
- }
+          finish(run, ScanState.COMPLETED, null);
+        } else {
+          checkDevices(run);
+        }
         yield false;
       }
       case ScanStateMachine.Action.RunUnit action -> {

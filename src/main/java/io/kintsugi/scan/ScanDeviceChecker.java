@@ -55,7 +55,12 @@ final class ScanDeviceChecker {
 
   private Future<DeviceCheck> check(String originId) {
     var result = Promise.<DeviceCheck>promise();
-    var timer = env.after(TIMEOUT, () -> result.tryComplete(unknown(originId, "no response within " + TIMEOUT.toSeconds() + " s")));
+    var timer =
+        env.after(
+            TIMEOUT,
+            () ->
+                result.tryComplete(
+                    unknown(originId, "no response within " + TIMEOUT.toSeconds() + " s")));
     env.bus()
         .request(OriginContract.CHECK_DEVICE.at(originId), new CheckOrigin(originId))
         .otherwise(cause -> unknown(originId, KintsugiException.from(cause).text()))

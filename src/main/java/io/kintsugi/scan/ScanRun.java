@@ -1,7 +1,5 @@
 package io.kintsugi.scan;
 
-import java.util.Objects;
-import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
@@ -10,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -28,6 +27,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -51,8 +51,8 @@ final class ScanRun {
   private final SequencedMap<Long, RunningTask> tasks = new LinkedHashMap<>();
   private final List<Issue> unsavedIssues = new ArrayList<>();
   private final ScanDeviceChecker deviceChecker;
- private List<DeviceCheck> devices;
- private ScanStateMachine state;
+  private List<DeviceCheck> devices;
+  private ScanStateMachine state;
   private long version;
   private long activeMillis;
   private long activeSinceNanos;
@@ -74,9 +74,9 @@ final class ScanRun {
     this.spec = spec;
     this.state = state;
     var checkpoint = ScanStateMachine.checkpointOf(state, 0);
- activeMillis = checkpoint.activeMillis();
- devices = Objects.requireNonNullElse(checkpoint.devices(), List.of());
- deviceChecker = new ScanDeviceChecker(env);
+    activeMillis = checkpoint.activeMillis();
+    devices = Objects.requireNonNullElse(checkpoint.devices(), List.of());
+    deviceChecker = new ScanDeviceChecker(env);
   }
 
   static ScanRun restore(RuntimeEnvironment env, ScanRow row) {
@@ -118,7 +118,8 @@ final class ScanRun {
         row.created(),
         row.ended(),
         checkpoint.reason(),
-        checkpoint.counters().unreachableOrigins(), checkpoint.devices());
+        checkpoint.counters().unreachableOrigins(),
+        checkpoint.devices());
   }
 
   String scanId() {
@@ -271,7 +272,8 @@ final class ScanRun {
         state instanceof ScanStateMachine.Ended || status == ScanState.PAUSED
             ? checkpoint.reason()
             : waitingReason,
-        counters.unreachableOrigins(), devices);
+        counters.unreachableOrigins(),
+        devices);
   }
 
   /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
@@ -298,7 +300,9 @@ final class ScanRun {
     }
     dirty = false;
     var issues = List.copyOf(unsavedIssues);
-    var stateJson = JsonCodec.encodeToString(ScanStateMachine.checkpointOf(state, activeMillis()).withDevices(devices));
+    var stateJson =
+        JsonCodec.encodeToString(
+            ScanStateMachine.checkpointOf(state, activeMillis()).withDevices(devices));
     var request =
         new SaveScan(scanId, version, ScanStateMachine.statusOf(state), stateJson, issues);
     var saved =

@@ -148,7 +148,12 @@ class MetricsVerticleTest {
         ScanMode.NORMAL,
         Priority.NORMAL,
         ScanState.SCANNING,
-        progress, AT, null, null, null, null);
+        progress,
+        AT,
+        null,
+        null,
+        null,
+        null);
   }
 
   private static OriginState origin(String id, MarkerState marker) {

@@ -5,8 +5,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.format.StripeLayout;
 import io.kintsugi.rest.OpenApiValidator;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,14 +17,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests `explain`, `tasks` and the device and job alerts on a node whose `smartctl` reports a
-/// failing disk.
+/// Tests what the operator is told about damage, tasks and devices, on a node whose `smartctl`
+/// reports a failing disk.
 @ExtendWith(NodeLogs.class)
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -195,5 +200,58 @@ class DiagnosticsIT {
         .until(() -> cli("alerts list --json").out().contains("kintsugi origins drain disk-1"));
     assertThat(cli("origins health disk-1").out())
         .contains("device-failing", "self-assessment failed");
+  }
+
+  @Test
+  @DisplayName("A15: a scan reports what SMART says about its devices")
+  void scanReportsFailingDevices() throws Exception {
+    var id = node.rest().startScan("Quick");
+    node.rest().awaitScan(id);
+    assertThat(cli("scan status " + id).out())
+        .containsPattern("disk-1 +unhealthy +ours +yes .* ms .*failing .*self-assessment failed");
+  }
+
+  @Test
+  @DisplayName(
+      "G2: a shard rebuilt from a forged source replaces nothing, and the operator is told")
+  void shardThatFailsTheManifestHashIsNeverCommitted() throws Exception {
+    cli("buckets add forged --layout 2+1");
+    // Without the read-back, only the comparison with the manifest protects the object.
+    cli("policy heal --set heal_verification_required=false");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("forged", "k", NodeS3Client.randomBytes(3, 2_000_000));
+      node.rest().awaitFullRedundancy();
+      var files = new NodeShardFiles(data);
+      var shards = files.shards("forged", "k");
+      forgeFirstBlock(shards.get(1));
+      Files.delete(shards.getFirst());
+
+      var id = cli("heal request forged/k --json").json().path("heal_request_id").asText();
+      var heal = node.rest().awaitHeal(id);
+
+      assertThat(files.shards("forged", "k")).isEqualTo(shards.subList(1, 3));
+      assertThat(heal.path("status").asText()).as("%s", heal).isEqualTo("Unrecoverable");
+      assertThat(node.logTail()).contains("Rebuilt shards do not match the manifest hashes");
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () -> assertThat(cli("alerts list --json").out()).contains("DataUnrecoverable"));
+    } finally {
+      cli("policy heal --set heal_verification_required=true");
+      try (var store = new NodeS3Client(node.s3Url())) {
+        store.client().deleteObject(request -> request.bucket("forged").key("k"));
+      }
+    }
+  }
+
+  /// Changes a byte of data and recomputes the block's checksum.
+  private static void forgeFirstBlock(Path shard) throws IOException {
+    var bytes = Files.readAllBytes(shard);
+    int block = StripeLayout.FILE_HEADER_BYTES;
+    bytes[block + StripeLayout.BLOCK_HEADER_BYTES] ^= 1;
+    var crc = new CRC32C();
+    crc.update(bytes, block + Integer.BYTES, StripeLayout.BLOCK_BYTES - Integer.BYTES);
+    ByteBuffer.wrap(bytes).putInt(block, (int) crc.getValue());
+    Files.write(shard, bytes);
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import org.junit.jupiter.api.DisplayName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -22,6 +21,7 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -87,15 +87,19 @@ class RestartIT {
     }
     assertThat(node.rest().get("/admin/policy/scan").path("bandwidth_limit_mbps").asInt())
         .isEqualTo(77);
- assertThat(node.rest().scan(scanId).path("devices")).as("A15: device checks").isEqualTo(devices);
+    assertThat(node.rest().scan(scanId).path("devices"))
+        .as("A15: device checks")
+        .isEqualTo(devices);
     assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
   @Test
-  @DisplayName("A1: a stopped system serves data, stays stopped across a restart and heals once started")
+  @DisplayName(
+      "A1: a stopped system serves data, stays stopped across a restart and heals once started")
   void stopSuspendsScansAndHealsUntilStart() throws Exception {
     var body = NodeS3Client.randomBytes(2, 1_000_000);
-    assertThat(node.rest().post("/admin/system/stop", "").path("status").asText()).isEqualTo("Stopped");
+    assertThat(node.rest().post("/admin/system/stop", "").path("status").asText())
+        .isEqualTo("Stopped");
     String scanId;
     String healId;
     try (var store = new NodeS3Client(node.s3Url())) {
@@ -105,15 +109,24 @@ class RestartIT {
       Files.delete(new NodeShardFiles(data).shards("stopped", "object").getFirst());
       assertThat(store.get("stopped", "object")).isEqualTo(body);
       scanId = node.rest().startScan("Deep");
-      healId = node.rest().post("/admin/heal/request", "{\"bucket\":\"stopped\",\"object\":\"object\"}").path("heal_request_id").asText();
+      healId =
+          node.rest()
+              .post("/admin/heal/request", "{\"bucket\":\"stopped\",\"object\":\"object\"}")
+              .path("heal_request_id")
+              .asText();
 
       node.terminate();
       node.restart();
       // Longer than the intervals at which scans and heals look for work.
-      await().during(Duration.ofSeconds(3)).atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
-        assertThat(node.rest().scan(scanId).path("reason").asText()).isEqualTo("Waiting for the system to be started");
-        assertThat(node.rest().get("/admin/heal/" + healId + "/status").path("status").asText()).isEqualTo("Queued");
-      });
+      await()
+          .during(Duration.ofSeconds(3))
+          .atMost(Duration.ofMinutes(1))
+          .untilAsserted(() -> {
+            assertThat(node.rest().scan(scanId).path("reason").asText())
+                .isEqualTo("Waiting for the system to be started");
+            assertThat(node.rest().get("/admin/heal/" + healId + "/status").path("status").asText())
+                .isEqualTo("Queued");
+          });
       assertThat(node.rest().get("/status/health").path("status").asText()).isEqualTo("Stopped");
       try (var restarted = new NodeS3Client(node.s3Url())) {
         assertThat(restarted.get("stopped", "object")).isEqualTo(body);

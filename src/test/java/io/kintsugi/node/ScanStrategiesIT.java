@@ -1,11 +1,11 @@
 package io.kintsugi.node;
 
-import io.kintsugi.format.OriginMarker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.CliResult;
+import io.kintsugi.format.OriginMarker;
 import java.io.RandomAccessFile;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -327,18 +327,21 @@ class ScanStrategiesIT {
   }
 
   @Test
-  @DisplayName("A15: a scan reports every origin as a device, and none as healthy without its marker")
+  @DisplayName(
+      "A15: a scan reports every origin as a device, and none as healthy without its marker")
   void reportsDevices() throws Exception {
     var origin = node.rest().get("/api/v1/origins").at("/origins/0");
     var marker = Path.of(origin.path("path").asText(), OriginMarker.FILE_NAME);
     var id = start("'type':'Full','mode':'Quick'");
-    assertThat(node.rest().awaitScan(id).path("devices")).hasSize(8).allSatisfy(device -> {
-      assertThat(device.path("status").asText()).as("%s", device).isEqualTo("healthy");
-      assertThat(device.path("marker").asText()).isEqualTo("ours");
-      assertThat(device.path("writable").asBoolean()).isTrue();
-      assertThat(device.path("free_bytes").asLong()).isPositive();
-      assertThat(device.path("probe_latency_ms").isNumber()).isTrue();
-    });
+    assertThat(node.rest().awaitScan(id).path("devices"))
+        .hasSize(8)
+        .allSatisfy(device -> {
+          assertThat(device.path("status").asText()).as("%s", device).isEqualTo("healthy");
+          assertThat(device.path("marker").asText()).isEqualTo("ours");
+          assertThat(device.path("writable").asBoolean()).isTrue();
+          assertThat(device.path("free_bytes").asLong()).isPositive();
+          assertThat(device.path("probe_latency_ms").isNumber()).isTrue();
+        });
 
     var hidden = Files.move(marker, config.resolve("marker"));
     try {
@@ -349,7 +352,14 @@ class ScanStrategiesIT {
       assertThat(device.path("free_bytes").isNull()).isTrue();
     } finally {
       Files.move(hidden, marker);
-      await().atMost(TIMEOUT).until(() -> node.rest().post("/api/v1/origins/" + origin.path("id").asText() + "/check", "").path("health").asText().equals("healthy"));
+      await()
+          .atMost(TIMEOUT)
+          .until(() ->
+              node.rest()
+                  .post("/api/v1/origins/" + origin.path("id").asText() + "/check", "")
+                  .path("health")
+                  .asText()
+                  .equals("healthy"));
     }
   }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -288,7 +289,7 @@ class FileOriginHealthTest {
         () ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("long", fingerprint, 0, 1_000)));
+                new HashFile("long", fingerprint, FileRateLimit.NONE, 1_000)));
     driver().awaitClosedReads(1);
     assertThat(driver().reads.get()).isBetween(1, 10);
     driver().readDelayMillis = 0;
@@ -296,7 +297,7 @@ class FileOriginHealthTest {
     assertThatThrownBy(() ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("a", find("a"), 0, 60_000)))
+                new HashFile("a", find("a"), FileRateLimit.NONE, 60_000)))
         .satisfies(thrown ->
             assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("file-unreadable"));
   }

@@ -8,8 +8,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
+import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -39,6 +45,7 @@ import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -371,9 +378,25 @@ class FileOriginTest {
     var hash =
         fixture.request(
             OriginFileReadContract.HASH_FILE.at("nas"),
-            new HashFile("a/b", fingerprint, 0, 60_000));
+            new HashFile("a/b", fingerprint, FileRateLimit.NONE, 60_000));
     assertThat(hash.sha256())
         .isEqualTo(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes)));
+  }
+
+  @Test
+  @DisplayName("A8: a running hash follows the changed bandwidth limit of its tree")
+  void runningHashFollowsTreeLimit() throws Exception {
+    write("large", new byte[3_000_000]);
+    create("nas", files);
+    var unlimited = new MaintenancePolicy(MirrorMode.EQUAL, 0, 0);
+    var tree =
+        new Tree(
+            "album", List.of(), ConflictPolicy.PRIORITY, MODIFIED, 2, false, 1, unlimited, false);
+    fixture.env().bus().handle(TreeContract.GET_TREE, _ -> Future.succeededFuture(tree));
+    // At the initial rate, the file would take 50 minutes.
+    var request = new HashFile("large", find("large"), new FileRateLimit(1_000, "album"), 20_000);
+    assertThat(fixture.request(OriginFileReadContract.HASH_FILE.at("nas"), request).sha256())
+        .isNotEmpty();
   }
 
   @Test
@@ -392,7 +415,7 @@ class FileOriginTest {
         () ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("a", fingerprint, 0, 60_000)));
+                new HashFile("a", fingerprint, FileRateLimit.NONE, 60_000)));
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
@@ -80,7 +81,7 @@ final class FileSyncTestClient {
                 null,
                 trust,
                 expectedTarget,
-                bytesPerSecond,
+                FileRateLimit.fixed(bytesPerSecond),
                 modified,
                 1,
                 source.ticket()))

@@ -1,6 +1,5 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.ClusterContract.NodeList;
@@ -92,6 +91,7 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -381,10 +381,14 @@ public final class RestBusStubs {
         Priority.HIGH,
         ScanState.SCANNING,
         progress,
-        AT, null, null, List.of(), List.of());
- }
+        AT,
+        null,
+        null,
+        List.of(),
+        List.of());
+  }
 
- public static ScanStatus incompleteScan() {
+  public static ScanStatus incompleteScan() {
     var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
     return new ScanStatus(
         "scan-9",
@@ -397,7 +401,20 @@ public final class RestBusStubs {
         LATER,
         null,
         List.of("disk-3", "disk-4"),
-  List.of(new DeviceCheck("disk-1", HealthStatus.HEALTHY, null, AT, MarkerState.OURS, true, 1L << 30, 5_000L, 0.42, "sda", new DeviceHealth(DeviceHealth.SmartStatus.PASSED, 2L, List.of())), DeviceCheck.unknown("disk-3", "no response within 10 s", AT)));
+        List.of(
+            new DeviceCheck(
+                "disk-1",
+                HealthStatus.HEALTHY,
+                null,
+                AT,
+                MarkerState.OURS,
+                true,
+                1L << 30,
+                5_000L,
+                0.42,
+                "sda",
+                new DeviceHealth(DeviceHealth.SmartStatus.PASSED, 2L, List.of())),
+            DeviceCheck.unknown("disk-3", "no response within 10 s", AT)));
   }
 
   private void stubHeals() {

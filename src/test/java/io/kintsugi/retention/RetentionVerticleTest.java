@@ -58,6 +58,9 @@ class RetentionVerticleTest {
         RetentionContract.EXPIRE_PAGE,
         page -> {
           pages.add(page);
+          if (page.bucket().equals("first")) {
+            buckets = List.of("first", "added");
+          }
           if (page.bucket().equals("broken")) {
             throw KintsugiException.of(FailureCode.UNAVAILABLE, "database is down");
           }
@@ -102,6 +105,18 @@ class RetentionVerticleTest {
         .extracting(ExpirePage::bucket)
         .containsExactly("broken", "good", "good", "good");
     assertThat(pages).extracting(ExpirePage::epoch).containsOnly(FakeLeases.EPOCH);
+  }
+
+  @Test
+  void runningSweepCoversBucketThatGetsRules() {
+    buckets = List.of("first");
+    deploy();
+
+    var report =
+        await().until(() -> call(RetentionContract.GET_SWEEP), sweep -> sweep.ended() != null);
+
+    assertThat(pages).extracting(ExpirePage::bucket).containsOnly("first", "added").hasSize(6);
+    assertThat(report.bucketsTotal()).isEqualTo(2);
   }
 
   @Test

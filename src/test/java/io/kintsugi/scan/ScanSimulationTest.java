@@ -1,11 +1,5 @@
 package io.kintsugi.scan;
 
-import org.junit.jupiter.api.DisplayName;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.MarkerState;
-import io.kintsugi.contract.origin.HealthStatus;
-import io.kintsugi.contract.origin.DeviceHealth;
-import io.kintsugi.contract.origin.DeviceCheck;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
@@ -18,6 +12,11 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
+import io.kintsugi.contract.origin.DeviceCheck;
+import io.kintsugi.contract.origin.DeviceHealth;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.origin.runtime.BackgroundThrottle;
@@ -40,6 +39,7 @@ import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -281,9 +281,27 @@ class ScanSimulationTest {
   /// Only the first origin responds. The second hangs, and the others have no handler.
   private void serveDeviceChecks() throws Exception {
     simulation.run(env -> {
-      env.bus().handle(OriginContract.CHECK_DEVICE.at("disk-a"), _ -> Future.succeededFuture(
-          new DeviceCheck("disk-a", HealthStatus.HEALTHY, null, env.clock().instant(), MarkerState.OURS, true, 1L, 1L, 1.0, null, DeviceHealth.UNKNOWN)));
-      env.bus().handle(OriginContract.CHECK_DEVICE.at("disk-b"), _ -> Promise.<DeviceCheck>promise().future());
+      env.bus()
+          .handle(
+              OriginContract.CHECK_DEVICE.at("disk-a"),
+              _ ->
+                  Future.succeededFuture(
+                      new DeviceCheck(
+                          "disk-a",
+                          HealthStatus.HEALTHY,
+                          null,
+                          env.clock().instant(),
+                          MarkerState.OURS,
+                          true,
+                          1L,
+                          1L,
+                          1.0,
+                          null,
+                          DeviceHealth.UNKNOWN)));
+      env.bus()
+          .handle(
+              OriginContract.CHECK_DEVICE.at("disk-b"),
+              _ -> Promise.<DeviceCheck>promise().future());
     });
   }
 
@@ -298,7 +316,11 @@ class ScanSimulationTest {
     assertThat(status(id).progress().objectsScanned()).isEqualTo(2);
     simulation.advance(Duration.ofSeconds(10));
     assertThat(status(id).status()).isEqualTo(ScanState.COMPLETED);
-    assertThat(status(id).devices()).hasSize(6).filteredOn(check -> check.status() != HealthStatus.UNKNOWN).map(DeviceCheck::originId).containsExactly("disk-a");
+    assertThat(status(id).devices())
+        .hasSize(6)
+        .filteredOn(check -> check.status() != HealthStatus.UNKNOWN)
+        .map(DeviceCheck::originId)
+        .containsExactly("disk-a");
   }
 
   @Test
@@ -312,6 +334,7 @@ class ScanSimulationTest {
     var first = Objects.requireNonNull(status(id).devices()).getFirst();
     simulation.advance(Duration.ofSeconds(76));
     assertThat(status(id).status()).isEqualTo(ScanState.COMPLETED);
-    assertThat(Objects.requireNonNull(status(id).devices()).getFirst().checkedAt()).isAfter(first.checkedAt().plusSeconds(70));
+    assertThat(Objects.requireNonNull(status(id).devices()).getFirst().checkedAt())
+        .isAfter(first.checkedAt().plusSeconds(70));
   }
 }

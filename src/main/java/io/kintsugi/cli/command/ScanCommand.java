@@ -209,7 +209,7 @@ public final class ScanCommand extends Subcommand {
       out.println("  INCOMPLETE: " + scan.path("warning").asText());
     }
     printDevices(out, scan);
- if (scan.path("issues").isEmpty()) {
+    if (scan.path("issues").isEmpty()) {
       return;
     }
     var table = new TextTable("SEVERITY", "ISSUE", "OBJECT", "DESCRIPTION");
@@ -227,16 +227,33 @@ public final class ScanCommand extends Subcommand {
     if (scan.path("devices").isEmpty()) {
       return;
     }
-    var table = new TextTable("ORIGIN", "STATUS", "MARKER", "WRITABLE", "FREE", "INODES", "PROBE", "I/O ERRORS", "SMART", "REASON");
+    var table =
+        new TextTable(
+            "ORIGIN",
+            "STATUS",
+            "MARKER",
+            "WRITABLE",
+            "FREE",
+            "INODES",
+            "PROBE",
+            "I/O ERRORS",
+            "SMART",
+            "REASON");
     for (var device : scan.path("devices")) {
       table.row(
           device.path("origin").asText(),
           device.path("status").asText(),
           device.path("marker").asText("-"),
-          device.hasNonNull("writable") ? (device.path("writable").asBoolean() ? "yes" : "no") : "-",
-          device.hasNonNull("free_bytes") ? UnitFormat.bytes(device.path("free_bytes").asLong()) : "-",
+          device.hasNonNull("writable")
+              ? (device.path("writable").asBoolean() ? "yes" : "no")
+              : "-",
+          device.hasNonNull("free_bytes")
+              ? UnitFormat.bytes(device.path("free_bytes").asLong())
+              : "-",
           device.path("free_inodes").asText("-"),
-          device.hasNonNull("probe_latency_ms") ? String.format(Locale.ROOT, "%.1f ms", device.path("probe_latency_ms").asDouble()) : "-",
+          device.hasNonNull("probe_latency_ms")
+              ? String.format(Locale.ROOT, "%.1f ms", device.path("probe_latency_ms").asDouble())
+              : "-",
           device.path("io_errors").asText("-"),
           device.path("smart").asText(),
           device.path("reason").asText(""));

@@ -23,6 +23,17 @@ public record DeviceCheck(
     @Nullable String device,
     DeviceHealth health) {
   public static DeviceCheck unknown(String originId, String reason, Instant checkedAt) {
-    return new DeviceCheck(originId, HealthStatus.UNKNOWN, reason, checkedAt, null, null, null, null, null, null, DeviceHealth.UNKNOWN);
+    return new DeviceCheck(
+        originId,
+        HealthStatus.UNKNOWN,
+        reason,
+        checkedAt,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        DeviceHealth.UNKNOWN);
   }
 }

@@ -154,10 +154,8 @@ public final class OriginFileReadContract {
 
   /// Hashes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs before or
   /// after reading, and with TIMEOUT after `timeoutMillis`.
-  ///
-  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record HashFile(
-      String path, Fingerprint fingerprint, long bytesPerSecond, long timeoutMillis) {}
+      String path, Fingerprint fingerprint, FileRateLimit rateLimit, long timeoutMillis) {}
 
   /// The hex-encoded SHA-256, the size and the block checksums of a file.
   public record FileHash(String sha256, long sizeBytes, BlockChecksums checksums) {}

@@ -44,7 +44,7 @@ public final class OriginFileSyncContract {
   /// @param sourcePath null if equal to `path`
   /// @param sourceFingerprint the required source version, or null for the current one
   /// @param expectedTarget the precondition on the target, or null to replace any version
-  /// @param bytesPerSecond the rate limit, applied to each read and write separately; 0 for none
+  /// @param rateLimit applied to each read and write separately
   /// @param epoch of the tree writer lease, checked before the new copy is published
   /// @param modified the modification time to set if the backend supports it; null for the time of
   ///   writing
@@ -55,7 +55,7 @@ public final class OriginFileSyncContract {
       @Nullable Fingerprint sourceFingerprint,
       IndexTrust trust,
       @Nullable ExpectedTarget expectedTarget,
-      long bytesPerSecond,
+      FileRateLimit rateLimit,
       @Nullable Instant modified,
       long epoch,
       StreamTicket ticket) {}
@@ -136,12 +136,11 @@ public final class OriginFileSyncContract {
   ///
   /// @param targetChunkBytes the preferred chunk size, used if it suits the file; null to choose
   ///   automatically
-  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record GetChunkIndex(
       String path,
       @Nullable Integer targetChunkBytes,
       boolean ignoreCache,
-      long bytesPerSecond,
+      FileRateLimit rateLimit,
       StreamTicket ticket) {}
 
   /// The I/O needed to obtain a chunk index.

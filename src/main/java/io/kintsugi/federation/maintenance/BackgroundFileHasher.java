@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -28,14 +29,14 @@ public final class BackgroundFileHasher {
   }
 
   private final ReplicaVerifier replicaVerifier;
-  private final long bytesPerSecond;
+  private final FileRateLimit rateLimit;
   private final Map<String, Queue<FileReplica>> queues = new HashMap<>();
   private final Set<HashTaskKey> queued = new HashSet<>();
   private final Set<String> busyOrigins = new HashSet<>();
 
-  public BackgroundFileHasher(ReplicaVerifier replicaVerifier, long bytesPerSecond) {
+  public BackgroundFileHasher(ReplicaVerifier replicaVerifier, FileRateLimit rateLimit) {
     this.replicaVerifier = replicaVerifier;
-    this.bytesPerSecond = bytesPerSecond;
+    this.rateLimit = rateLimit;
   }
 
   /// Queues those replicas of one key that need hashing and share their size with another.
@@ -76,7 +77,7 @@ public final class BackgroundFileHasher {
     }
     busyOrigins.add(originId);
     replicaVerifier
-        .verify(replica, bytesPerSecond)
+        .verify(replica, rateLimit)
         .onFailure(cause ->
             LOG.debug(
                 "Failed to hash file: origin={} path={} error={}",

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
@@ -51,11 +52,11 @@ public final class FileSyncClient {
     this.env = env;
   }
 
-  Future<SyncResult> sync(SyncRequest request, long bytesPerSecond) {
-    return originQueue.submit(request.target().originId(), () -> start(request, bytesPerSecond));
+  Future<SyncResult> sync(SyncRequest request, FileRateLimit rateLimit) {
+    return originQueue.submit(request.target().originId(), () -> start(request, rateLimit));
   }
 
-  private Future<SyncResult> start(SyncRequest request, long bytesPerSecond) {
+  private Future<SyncResult> start(SyncRequest request, FileRateLimit rateLimit) {
     var lines = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
     Promise<SyncResult> done = Promise.promise();
     RecordParser.newDelimited("\n", lines)
@@ -80,7 +81,7 @@ public final class FileSyncClient {
                     request.target().path(),
                     request.quarantine(),
                     replaced != null && replaced.isCorrupt()),
-                bytesPerSecond,
+                rateLimit,
                 modifiedTime(request),
                 env.epoch(),
                 lines.ticket()))

@@ -9,6 +9,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -204,7 +205,7 @@ public final class ReplicaHealer {
 
   /// Hashes the replica again. The verifier reports it again if it is still corrupt.
   private Future<Void> reverify(Tree tree, FileReplica copy) {
-    return replicaVerifier.verifyNow(copy, tree.effectiveMaintenance().bytesPerSecond()).mapEmpty();
+    return replicaVerifier.verifyNow(copy, tree.rateLimit()).mapEmpty();
   }
 
   private Future<Void> heal(
@@ -232,20 +233,20 @@ public final class ReplicaHealer {
               + " may be intact");
     }
     corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Confirming the corruption");
-    long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
+    FileRateLimit rateLimit = location.tree().rateLimit();
     // Confirm the corruption with a second read before overwriting anything.
     return replicaVerifier
-        .verifyNow(heal.copy(), bytesPerSecond)
+        .verifyNow(heal.copy(), rateLimit)
         .compose(record ->
             record.corruptSha256() == null
                 ? Future.succeededFuture()
-                : findIntactDonor(heal.donors(), heal.sha256(), bytesPerSecond)
+                : findIntactDonor(heal.donors(), heal.sha256(), rateLimit)
                     .compose(donor -> copyFromDonor(corrupt, location, heal, donor)));
   }
 
   /// Hashes the donors in order and returns the first with the expected content.
   private Future<FileReplica> findIntactDonor(
-      List<FileReplica> donors, String sha256, long bytesPerSecond) {
+      List<FileReplica> donors, String sha256, FileRateLimit rateLimit) {
     if (donors.isEmpty()) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CORRUPT, "No other replica has the expected content"));
@@ -253,7 +254,7 @@ public final class ReplicaHealer {
     var donor = donors.getFirst();
     var remaining = donors.subList(1, donors.size());
     return replicaVerifier
-        .verifyNow(donor, bytesPerSecond)
+        .verifyNow(donor, rateLimit)
         .map(record -> record.corruptSha256() == null && record.sha256().equals(sha256))
         .recover(cause -> {
           LOG.info(
@@ -264,9 +265,7 @@ public final class ReplicaHealer {
           return Future.succeededFuture(false);
         })
         .compose(intact ->
-            intact
-                ? Future.succeededFuture(donor)
-                : findIntactDonor(remaining, sha256, bytesPerSecond));
+            intact ? Future.succeededFuture(donor) : findIntactDonor(remaining, sha256, rateLimit));
   }
 
   private Future<Void> copyFromDonor(
@@ -275,15 +274,15 @@ public final class ReplicaHealer {
       HealAction.Heal heal,
       FileReplica donor) {
     var copy = heal.copy();
-    long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
+    FileRateLimit rateLimit = location.tree().rateLimit();
     corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Copying from " + donor.originId());
     var request =
         new FileSyncClient.SyncRequest(
             copy.source(), copy.path(), copy, true, donor, IndexTrust.SOURCE_ONLY);
     return syncClient
-        .sync(request, bytesPerSecond)
+        .sync(request, rateLimit)
         .compose(result ->
-            verifyHealed(copy, heal.sha256(), result.fingerprint(), bytesPerSecond)
+            verifyHealed(copy, heal.sha256(), result.fingerprint(), rateLimit)
                 .map(record -> reportHealed(location, copy, donor, result)));
   }
 
@@ -292,7 +291,7 @@ public final class ReplicaHealer {
   ///
   /// @param published the fingerprint of the published file, or null if unknown
   private Future<FileRecord> verifyHealed(
-      FileReplica copy, String sha256, @Nullable Fingerprint published, long bytesPerSecond) {
+      FileReplica copy, String sha256, @Nullable Fingerprint published, FileRateLimit rateLimit) {
     var id = copy.originId();
     var currentFingerprint =
         published == null
@@ -302,7 +301,7 @@ public final class ReplicaHealer {
         .compose(fingerprint ->
             replicaVerifier.verifyNow(
                 new FileReplica(copy.source(), copy.sourceIndex(), copy.path(), fingerprint, null),
-                bytesPerSecond))
+                rateLimit))
         .map(record -> {
           if (record.corruptSha256() != null || !record.sha256().equals(sha256)) {
             throw KintsugiException.of(

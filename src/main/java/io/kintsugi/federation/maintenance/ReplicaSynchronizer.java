@@ -15,6 +15,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskSummary;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -339,7 +340,7 @@ public final class ReplicaSynchronizer {
     return known != null
         ? Future.succeededFuture(known)
         : replicaVerifier
-            .verifyNow(copy, pass.tree.effectiveMaintenance().bytesPerSecond())
+            .verifyNow(copy, pass.tree.rateLimit())
             .map(record -> {
               if (record.corruptSha256() != null) {
                 throw KintsugiException.of(
@@ -389,23 +390,23 @@ public final class ReplicaSynchronizer {
     var request =
         new FileSyncClient.SyncRequest(
             source, path, replaced, quarantine, sync.primary(), IndexTrust.BOTH);
-    long bytesPerSecond = sync.pass().tree.effectiveMaintenance().bytesPerSecond();
-    return verifyPrimary(sync, bytesPerSecond)
-        .compose(_ -> syncClient.sync(request, bytesPerSecond))
+    FileRateLimit rateLimit = sync.pass().tree.rateLimit();
+    return verifyPrimary(sync, rateLimit)
+        .compose(_ -> syncClient.sync(request, rateLimit))
         .compose(result ->
             result.outcome() == SyncOutcome.SAME
                 // The hashes differ, so a cached chunk index must be stale.
-                ? syncClient.sync(request.withTrust(IndexTrust.NONE), bytesPerSecond)
+                ? syncClient.sync(request.withTrust(IndexTrust.NONE), rateLimit)
                 : Future.succeededFuture(result))
         .compose(result ->
-            recordHash(sync, source, path, result, bytesPerSecond)
+            recordHash(sync, source, path, result, rateLimit)
                 .map(_ -> reportSynced(sync, source, path, replaced == null, result)));
   }
 
   /// Hashes the primary again just before copying, to avoid spreading undetected corruption.
-  private Future<?> verifyPrimary(KeySync sync, long bytesPerSecond) {
+  private Future<?> verifyPrimary(KeySync sync, FileRateLimit rateLimit) {
     return replicaVerifier
-        .verifyNow(sync.primary(), bytesPerSecond)
+        .verifyNow(sync.primary(), rateLimit)
         .map(record -> {
           if (record.corruptSha256() != null || !record.sha256().equals(sync.sha256())) {
             throw KintsugiException.of(
@@ -418,7 +419,7 @@ public final class ReplicaSynchronizer {
   /// Records the hash of the new replica. Without the published fingerprint, the path may already
   /// hold a newer external write, so the file is hashed instead.
   private Future<?> recordHash(
-      KeySync sync, Source source, String path, SyncResult result, long bytesPerSecond) {
+      KeySync sync, Source source, String path, SyncResult result, FileRateLimit rateLimit) {
     var originId = source.originId();
     var fingerprint = result.fingerprint();
     return fingerprint != null
@@ -427,7 +428,7 @@ public final class ReplicaSynchronizer {
             .stat(originId, path)
             .compose(currentFingerprint ->
                 replicaVerifier.verify(
-                    new FileReplica(source, 0, path, currentFingerprint, null), bytesPerSecond));
+                    new FileReplica(source, 0, path, currentFingerprint, null), rateLimit));
   }
 
   private Void reportSynced(

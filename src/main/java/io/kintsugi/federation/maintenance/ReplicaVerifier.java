@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -35,23 +36,23 @@ public final class ReplicaVerifier {
 
   /// Hashes a file, one at a time per origin, and returns its updated record. Fails with CONFLICT
   /// (`what=file-changed`) if its fingerprint changed.
-  Future<FileRecord> verify(FileReplica replica, long bytesPerSecond) {
-    return originQueue.submit(replica.originId(), () -> verifyNow(replica, bytesPerSecond));
+  Future<FileRecord> verify(FileReplica replica, FileRateLimit rateLimit) {
+    return originQueue.submit(replica.originId(), () -> verifyNow(replica, rateLimit));
   }
 
   /// Like [#verify], but bypasses the origin's queue.
-  public Future<FileRecord> verifyNow(FileReplica replica, long bytesPerSecond) {
+  public Future<FileRecord> verifyNow(FileReplica replica, FileRateLimit rateLimit) {
     var originId = replica.originId();
     var path = replica.path();
     var fingerprint = replica.fingerprint();
     var call = OriginFileReadContract.HASH_FILE.at(originId);
+    long bytesPerSecond = rateLimit.bytesPerSecond();
     long minBytesPerSecond =
         bytesPerSecond == 0 ? MIN_BYTES_PER_SECOND : Math.min(MIN_BYTES_PER_SECOND, bytesPerSecond);
     long timeoutMillis =
         call.timeoutMillis() + fingerprint.sizeBytes() / Math.max(1, minBytesPerSecond / 1_000);
     return env.bus()
-        .request(
-            call, new HashFile(path, fingerprint, bytesPerSecond, timeoutMillis), timeoutMillis)
+        .request(call, new HashFile(path, fingerprint, rateLimit, timeoutMillis), timeoutMillis)
         .compose(hash ->
             env.bus()
                 .request(

@@ -227,7 +227,7 @@ final class SourceVerificationTask {
   /// unavailable.
   private Future<Void> verifyFile(FileReplica replica) {
     return replicaVerifier
-        .verify(replica, tree.effectiveMaintenance().bytesPerSecond())
+        .verify(replica, tree.rateLimit())
         .map(record -> {
           readBytes += replica.fingerprint().sizeBytes();
           corrupt += record.corruptSha256() == null ? 0 : 1;

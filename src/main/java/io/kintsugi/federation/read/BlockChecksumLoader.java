@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.origin.BlockChecksums;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -66,7 +67,7 @@ public final class BlockChecksumLoader {
                     KintsugiException.of(
                         FailureCode.UNAVAILABLE, "The file is still being verified; retry later")));
     hashing
-        .computeIfAbsent(replica, _ -> verifier.verifyNow(replica, 0))
+        .computeIfAbsent(replica, _ -> verifier.verifyNow(replica, FileRateLimit.NONE))
         .onComplete(result -> {
           hashing.remove(replica);
           timer.cancel();

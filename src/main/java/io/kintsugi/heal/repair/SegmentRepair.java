@@ -3,6 +3,9 @@ package io.kintsugi.heal.repair;
 import io.kintsugi.common.ClientLoadMonitor;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Segment;
@@ -131,7 +134,9 @@ public final class SegmentRepair {
                   restripe.isDue() ? restripe.next() : Future.succeededFuture(onDeferred(reason)))
               .compose(this::execute);
       case RepairPlan.Unrecoverable(var reason) ->
-          requeue(HealOutcome.UNRECOVERABLE, reason, HealBackoff.UNRECOVERABLE_DELAY);
+          recordDamage()
+              .compose(
+                  _ -> requeue(HealOutcome.UNRECOVERABLE, reason, HealBackoff.UNRECOVERABLE_DELAY));
     };
   }
 
@@ -403,6 +408,30 @@ public final class SegmentRepair {
     }
     sourcesRehashed = true;
     return shards.verifyHashes(sources).compose(_ -> planAndExecute());
+  }
+
+  /// Stores the damage that only this attempt has seen. Otherwise the durability report and its
+  /// alerts would count an unrecoverable segment as readable.
+  private Future<?> recordDamage() {
+    var damages =
+        shards.observations().stream()
+            .filter(shard -> shard.isDamaged() && !shard.isAbsent() && !claim.isReported(shard))
+            .map(shard ->
+                new Damage(
+                    segment.writeId(),
+                    shard.index(),
+                    shard.location().attemptId(),
+                    shard.location().originId(),
+                    shard.status(),
+                    shard.manifestOnly(),
+                    shard.detail()))
+            .toList();
+    return damages.isEmpty()
+        ? Future.succeededFuture()
+        : env.bus()
+            .request(
+                CatalogHealContract.REPORT_DAMAGE,
+                new ReportDamage(damages, claim.task().cause(), null, claim.task().priority()));
   }
 
   /// The compare-and-set failed because the segment was deleted or its shards were moved.

@@ -9,6 +9,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.FileRateSupplier;
 import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -37,11 +38,12 @@ public final class FileHasher {
     this.file = file;
     digest = new FileContentDigest(request.fingerprint().sizeBytes());
     this.deadlineNanos = deadlineNanos;
-    rateLimiter = new ByteRateLimiter(origin.env(), request::bytesPerSecond);
+    rateLimiter =
+        new ByteRateLimiter(origin.env(), new FileRateSupplier(origin.env(), request.rateLimit()));
   }
 
   public static Future<FileHash> start(FileOrigin origin, HashFile request) {
-    UserFilePaths.requireRate(request.bytesPerSecond());
+    UserFilePaths.requireRate(request.rateLimit().bytesPerSecond());
     long deadlineNanos =
         origin.env().nanos() + Duration.ofMillis(request.timeoutMillis()).toNanos();
     return awaitStableFingerprint(origin, request)

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 public final class DeviceInspector {
   private static final Logger LOG = LoggerFactory.getLogger(DeviceInspector.class);
   static final Duration INTERVAL = Duration.ofMinutes(10);
- private static final long ERROR_BURST = 20;
+  private static final long ERROR_BURST = 20;
   private static final Duration BURST_MEMORY = Duration.ofDays(1);
   private static final Duration SMARTCTL_TIMEOUT = Duration.ofSeconds(20);
   private static final int MAX_OUTPUT_BYTES = 1 << 20;
@@ -36,7 +36,7 @@ public final class DeviceInspector {
   private SmartReport smart = SmartReport.UNKNOWN;
   private @Nullable Long lastErrors;
   private Instant lastErrorsAt = Instant.EPOCH;
- private Instant lastBurst = Instant.EPOCH;
+  private Instant lastBurst = Instant.EPOCH;
 
   /// @param device a name such as `sda`, or `major:minor`
   public DeviceInspector(String device) {
@@ -65,7 +65,9 @@ public final class DeviceInspector {
       lastBurst = now;
     }
     // Frequent inspections must not split a burst into harmless parts.
-    if (burst || lastErrors == null || Duration.between(lastErrorsAt, now).abs().compareTo(INTERVAL) >= 0) {
+    if (burst
+        || lastErrors == null
+        || Duration.between(lastErrorsAt, now).abs().compareTo(INTERVAL) >= 0) {
       lastErrors = errors;
       lastErrorsAt = now;
     }

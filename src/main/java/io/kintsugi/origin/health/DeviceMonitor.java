@@ -1,10 +1,9 @@
 package io.kintsugi.origin.health;
 
-import io.vertx.core.Future;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Context;
-import java.time.Duration;
+import io.vertx.core.Future;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
 /// most one inspection runs at a time, so a hung disk occupies one worker thread. Confined to the
 /// origin's context.
 public final class DeviceMonitor {
-  
 
   private final Context context;
   private final RuntimeEnvironment env;
@@ -47,11 +45,14 @@ public final class DeviceMonitor {
     incarnation = probedIncarnation;
     dueNanos = env.nanos() + DeviceInspector.INTERVAL.toNanos();
     var now = env.clock().instant();
-    latest = context.executeBlocking(() -> current.inspect(now), false);
+    latest =
+        context.executeBlocking(() -> current.inspect(now), false).map(Objects::requireNonNull);
     return latest.onSuccess(listener::accept);
   }
 
   private boolean isInspecting(String device, @Nullable String probedIncarnation) {
-    return inspector != null && inspector.device().equals(device) && Objects.equals(incarnation, probedIncarnation);
+    return inspector != null
+        && inspector.device().equals(device)
+        && Objects.equals(incarnation, probedIncarnation);
   }
 }

@@ -21,15 +21,18 @@ final class DeviceAssessment {
 
   /// @param report the origin's health after the probe
   /// @param inspection null if it did not finish in time
-  static DeviceCheck assess(Ownership result, OriginHealth report, @Nullable DeviceHealth inspection, Instant now) {
+  static DeviceCheck assess(
+      Ownership result, OriginHealth report, @Nullable DeviceHealth inspection, Instant now) {
     var probe = result.probe();
     // After a failed probe, the ownership still holds the values of an earlier one.
     if (probe == null
         || result.inconclusiveReason() != null
         || result.markerState() == MarkerState.UNREADABLE
         || (result.isOwned() && result.reason() != null)) {
-      var reason = result.inconclusiveReason() == null ? result.reason() : result.inconclusiveReason();
-      return DeviceCheck.unknown(report.id(), Objects.requireNonNullElse(reason, "the probe failed"), now);
+      var reason =
+          result.inconclusiveReason() == null ? result.reason() : result.inconclusiveReason();
+      return DeviceCheck.unknown(
+          report.id(), Objects.requireNonNullElse(reason, "the probe failed"), now);
     }
     var verdict = decide(result, probe.writable(), report, inspection);
     // Without the marker, the space would be that of some other disk.
@@ -48,7 +51,8 @@ final class DeviceAssessment {
         inspection == null ? DeviceHealth.UNKNOWN : inspection);
   }
 
-  private static Verdict decide(Ownership result, boolean writable, OriginHealth report, @Nullable DeviceHealth inspection) {
+  private static Verdict decide(
+      Ownership result, boolean writable, OriginHealth report, @Nullable DeviceHealth inspection) {
     if (!result.isOwned()) {
       return new Verdict(HealthStatus.UNHEALTHY, result.failureReason());
     }
@@ -59,10 +63,13 @@ final class DeviceAssessment {
       return new Verdict(HealthStatus.UNHEALTHY, String.join("; ", inspection.problems()));
     }
     if (report.measured() != HealthStatus.HEALTHY) {
-      return new Verdict(report.measured(), Objects.requireNonNullElse(report.reason(), "recent operations failed"));
+      return new Verdict(
+          report.measured(),
+          Objects.requireNonNullElse(report.reason(), "recent operations failed"));
     }
     if (!writable || report.flags().contains(OriginState.FULL)) {
-      return new Verdict(HealthStatus.DEGRADED, writable ? "the backend is full" : "the backend is read-only");
+      return new Verdict(
+          HealthStatus.DEGRADED, writable ? "the backend is full" : "the backend is read-only");
     }
     return new Verdict(HealthStatus.HEALTHY, null);
   }

@@ -1,9 +1,7 @@
 package io.kintsugi.origin.runtime;
 
-import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DeviceCheck;
-import java.util.concurrent.TimeUnit;
-import java.time.Duration;
+import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
@@ -23,8 +21,10 @@ import io.kintsugi.origin.marker.OriginInitializer.Ownership;
 import io.kintsugi.origin.marker.OriginMarkerPolicy.Observation;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -177,7 +177,9 @@ public final class ShardOrigin extends AbstractOrigin {
           return inspection
               .timeout(INSPECTION_WAIT.toMillis(), TimeUnit.MILLISECONDS)
               .transform(inspected ->
-                  Future.succeededFuture(DeviceAssessment.assess(result, report, inspected.result(), env.clock().instant())));
+                  Future.succeededFuture(
+                      DeviceAssessment.assess(
+                          result, report, inspected.result(), env.clock().instant())));
         });
   }
 

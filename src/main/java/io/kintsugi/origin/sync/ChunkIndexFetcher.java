@@ -2,6 +2,7 @@ package io.kintsugi.origin.sync;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ChunkIndexStats;
 import io.kintsugi.contract.origin.OriginFileSyncContract.GetChunkIndex;
@@ -40,7 +41,7 @@ final class ChunkIndexFetcher {
       String path,
       @Nullable Integer targetChunkBytes,
       boolean ignoreCache,
-      long bytesPerSecond) {
+      FileRateLimit rateLimit) {
     var fetcher =
         new ChunkIndexFetcher(
             sourceOriginId, env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES));
@@ -49,7 +50,7 @@ final class ChunkIndexFetcher {
         .request(
             OriginFileSyncContract.GET_CHUNK_INDEX.at(sourceOriginId),
             new GetChunkIndex(
-                path, targetChunkBytes, ignoreCache, bytesPerSecond, fetcher.source.ticket()))
+                path, targetChunkBytes, ignoreCache, rateLimit, fetcher.source.ticket()))
         .onFailure(cause -> fetcher.fail(toSourceFailure(sourceOriginId, cause)));
     return fetcher;
   }

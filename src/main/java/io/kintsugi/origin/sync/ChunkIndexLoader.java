@@ -1,5 +1,6 @@
 package io.kintsugi.origin.sync;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -13,6 +14,7 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.FileRateSupplier;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
@@ -26,9 +28,8 @@ final class ChunkIndexLoader {
   /// The index to load.
   ///
   /// @param sizes the preferred chunk sizes, or null for any that suit the file
-  /// @param bytesPerSecond the read rate limit, or 0 for none
   record LoadRequest(
-      String path, @Nullable ChunkSizes sizes, boolean ignoreCache, long bytesPerSecond) {}
+      String path, @Nullable ChunkSizes sizes, boolean ignoreCache, FileRateLimit rateLimit) {}
 
   /// An index and the I/O needed to obtain it.
   ///
@@ -45,7 +46,8 @@ final class ChunkIndexLoader {
     this.origin = origin;
     this.request = request;
     this.observer = observer;
-    rateLimiter = new ByteRateLimiter(origin.env(), request::bytesPerSecond);
+    rateLimiter =
+        new ByteRateLimiter(origin.env(), new FileRateSupplier(origin.env(), request.rateLimit()));
   }
 
   /// Fails with NOT_FOUND only if the file is missing from the registered root.

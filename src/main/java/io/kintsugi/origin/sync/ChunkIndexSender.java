@@ -37,10 +37,10 @@ final class ChunkIndexSender {
     var targetChunkBytes = request.targetChunkBytes();
     var sizes = targetChunkBytes == null ? null : chunkSizes(targetChunkBytes);
     origin.requireReadable();
-    UserFilePaths.requireRate(request.bytesPerSecond());
+    UserFilePaths.requireRate(request.rateLimit().bytesPerSecond());
     var loadRequest =
         new ChunkIndexLoader.LoadRequest(
-            request.path(), sizes, request.ignoreCache(), request.bytesPerSecond());
+            request.path(), sizes, request.ignoreCache(), request.rateLimit());
     var sender = new ChunkIndexSender(origin.env().streams().connect(request.ticket()));
     sender.loadAndSend(origin, loadRequest);
     return Future.succeededFuture(new EmptyResponse());

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.sync;
 
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.ByteRateLimiter;
@@ -15,6 +16,7 @@ import io.kintsugi.delta.DeltaPlan.Piece;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.kintsugi.origin.runtime.FileRateSupplier;
 import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -36,9 +38,7 @@ final class DeltaApplier {
   private static final long WRITEBACK_BYTES = 64L << 20;
 
   /// The file to copy from.
-  ///
-  /// @param bytesPerSecond the transfer rate limit, or 0 for none
-  record Source(String originId, ChunkIndexRecord record, long bytesPerSecond) {}
+  record Source(String originId, ChunkIndexRecord record, FileRateLimit rateLimit) {}
 
   private final FileOrigin origin;
   private final StorageDriver.AssembleHandle file;
@@ -65,7 +65,8 @@ final class DeltaApplier {
     this.source = source;
     this.pieces = pieces;
     this.observer = observer;
-    rateLimiter = new ByteRateLimiter(origin.env(), source::bytesPerSecond);
+    rateLimiter =
+        new ByteRateLimiter(origin.env(), new FileRateSupplier(origin.env(), source.rateLimit()));
   }
 
   long sentBytes() {

@@ -41,7 +41,7 @@ public final class FileSyncRequestHandler {
           FailureCode.INVALID_REQUEST,
           "Cannot sync: source and target are both on origin " + origin.id());
     }
-    UserFilePaths.requireRate(request.bytesPerSecond());
+    UserFilePaths.requireRate(request.rateLimit().bytesPerSecond());
     origin.requireWritable();
     if (activePaths.contains(path)) {
       throw KintsugiException.of(FailureCode.CONFLICT, "A sync is already running for " + path);

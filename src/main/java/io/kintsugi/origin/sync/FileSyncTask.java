@@ -182,7 +182,7 @@ final class FileSyncTask {
             path,
             cachedTarget == null ? null : cachedTarget.sizes().normalBytes(),
             request.trust() == IndexTrust.NONE,
-            request.bytesPerSecond());
+            request.rateLimit());
     activeFetcher = fetcher;
     return fetcher
         .result()
@@ -265,8 +265,7 @@ final class FileSyncTask {
   private Future<ChunkIndex> indexTarget(ChunkIndex source) {
     long size = targetFingerprint == null ? 0 : targetFingerprint.sizeBytes();
     var loadRequest =
-        new ChunkIndexLoader.LoadRequest(
-            request.path(), source.sizes(), true, request.bytesPerSecond());
+        new ChunkIndexLoader.LoadRequest(request.path(), source.sizes(), true, request.rateLimit());
     var observer =
         new SyncObserver(
             done -> updateProgress("reading the old copy", done, size), () -> cancelled);
@@ -359,7 +358,7 @@ final class FileSyncTask {
             origin,
             request,
             new DeltaApplier.Source(
-                request.sourceOriginId(), indexes.source(), request.bytesPerSecond()),
+                request.sourceOriginId(), indexes.source(), request.rateLimit()),
             new FileSyncAttempt.BaseFile(targetFingerprint, reuseTarget),
             sourceAttributes,
             stats);

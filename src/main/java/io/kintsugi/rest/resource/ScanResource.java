@@ -1,6 +1,5 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.Progress;
@@ -19,6 +18,7 @@ import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.ScanTarget;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.rest.json.JsonFieldReader;
@@ -172,7 +172,9 @@ public final class ScanResource {
     }
     var after = issues.nextAfter();
     List<DeviceCheck> devices = Objects.requireNonNullElse(scan.devices(), List.of());
- return toJson(scan).put("devices", devices.stream().map(ScanResource::toJson).toList()).put("issues", list)
+    return toJson(scan)
+        .put("devices", devices.stream().map(ScanResource::toJson).toList())
+        .put("issues", list)
         .put("issues_by_severity", counts)
         .put(
             "issues_next",

@@ -1,8 +1,8 @@
 package io.kintsugi.scan.task;
 
-import io.kintsugi.contract.origin.DeviceCheck;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.List;
@@ -39,7 +39,7 @@ public record ScanCheckpoint(
     @Nullable String reason,
     @Nullable Instant watermark,
     @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<String> nextUnits,
- @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<DeviceCheck> devices) {
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<DeviceCheck> devices) {
   public static final ScanCheckpoint INITIAL = initial(0, 0);
 
   public ScanCheckpoint {
@@ -65,11 +65,26 @@ public record ScanCheckpoint(
         incarnations,
         reason,
         watermark,
-        nextUnits, devices);
- }
+        nextUnits,
+        devices);
+  }
 
   public ScanCheckpoint withDevices(List<DeviceCheck> checks) {
-    return new ScanCheckpoint(started, priorityUnits, lastUnit, inPriorityUnits, counters, objectsTotal, bytesTotal, fraction, activeMillis, incarnations, reason, watermark, nextUnits, checks.isEmpty() ? null : checks);
+    return new ScanCheckpoint(
+        started,
+        priorityUnits,
+        lastUnit,
+        inPriorityUnits,
+        counters,
+        objectsTotal,
+        bytesTotal,
+        fraction,
+        activeMillis,
+        incarnations,
+        reason,
+        watermark,
+        nextUnits,
+        checks.isEmpty() ? null : checks);
   }
 
   ScanCheckpoint withReason(String endReason) {
@@ -86,8 +101,9 @@ public record ScanCheckpoint(
         incarnations,
         endReason,
         watermark,
-        nextUnits, devices);
- }
+        nextUnits,
+        devices);
+  }
 
   /// Returns a checkpoint for a scan that has not finished any unit yet.
   public static ScanCheckpoint planned(
@@ -104,6 +120,8 @@ public record ScanCheckpoint(
         0,
         Map.of(),
         null,
-        watermark, null, null);
- }
+        watermark,
+        null,
+        null);
+  }
 }

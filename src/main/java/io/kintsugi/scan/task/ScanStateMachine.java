@@ -119,7 +119,9 @@ public sealed interface ScanStateMachine {
             checkpoint.activeMillis(),
             origins,
             null,
-            checkpoint.watermark(), null, null),
+            checkpoint.watermark(),
+            null,
+            null),
         List.copyOf(all),
         priorityUnits.size(),
         position,
@@ -335,7 +337,8 @@ public sealed interface ScanStateMachine {
         checkpoint.incarnations(),
         null,
         checkpoint.watermark(),
-        checkpoint.watermark() == null ? null : nextUnits(scanning), null);
+        checkpoint.watermark() == null ? null : nextUnits(scanning),
+        null);
   }
 
   private static List<String> nextUnits(Scanning scanning) {

@@ -85,7 +85,8 @@ class DeviceInspectorTest {
     var inspector = inspector();
     for (int minute = 0; minute <= 4; minute++) {
       Files.writeString(counter, Integer.toString(5 * minute));
-      assertThat(inspector.inspect(NOW.plus(Duration.ofMinutes(minute))).problems()).hasSize(minute < 4 ? 0 : 1);
+      assertThat(inspector.inspect(NOW.plus(Duration.ofMinutes(minute))).problems())
+          .hasSize(minute < 4 ? 0 : 1);
     }
   }
 }
