@@ -20,6 +20,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.KeyRing;
@@ -28,6 +29,7 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -103,14 +105,28 @@ public final class PoolMembershipStore {
 
   /// Updates every reachable origin whose copy differs. Origins that fail are left to the next
   /// call.
-  public Future<Void> publish(PoolMembership membership) {
+  ///
+  /// @param onError told of each failure on an origin that should have accepted the write
+  public Future<Void> publish(PoolMembership membership, Consumer<String> onError) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list ->
             Future.all(
                 list.origins().stream()
                     .filter(origin -> origin.owned() && origin.health().isUp())
-                    .map(origin -> publish(membership, origin.id()))
+                    .map(origin ->
+                        publish(membership, origin.id())
+                            .otherwise(cause -> {
+                              LOG.debug(
+                                  "Membership file not written origin={}", origin.id(), cause);
+                              if (origin.writable()) {
+                                onError.accept(
+                                    "Cannot write the membership file on %s: %s"
+                                        .formatted(
+                                            origin.id(), KintsugiException.from(cause).text()));
+                              }
+                              return new EmptyResponse();
+                            }))
                     .toList()))
         .mapEmpty();
   }
@@ -129,9 +145,7 @@ public final class PoolMembershipStore {
               .request(
                   OriginJournalContract.WRITE_MEMBERSHIP.at(originId),
                   new WriteMembership(incarnation, bytes));
-        })
-        .onFailure(cause -> LOG.debug("Membership file not written origin={}", originId, cause))
-        .otherwiseEmpty();
+        });
   }
 
   private boolean isCurrent(JournalFiles files, PoolMembership membership) {

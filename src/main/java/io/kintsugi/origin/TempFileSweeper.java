@@ -90,10 +90,12 @@ public final class TempFileSweeper {
   }
 
   private Future<?> sweep() {
-    if (!writable.getAsBoolean()) {
-      return PeriodicJob.defer("the origin is not writable");
-    }
     boolean knownWritten = written.getAsBoolean();
+    if (!writable.getAsBoolean()) {
+      return knownWritten
+          ? PeriodicJob.defer("the origin is not writable")
+          : Future.succeededFuture();
+    }
     var random = new SplittableRandom(origin.env().random().nextLong());
     return origin
         .ioExecutor()

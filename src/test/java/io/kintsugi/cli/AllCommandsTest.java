@@ -41,12 +41,14 @@ class AllCommandsTest {
           "origins drain x --status",
           "trees verify x --status");
 
-  /// Operations that serve data, probes, browsers or scrapers instead of administrators.
+  /// Operations that serve data, probes, browsers or scrapers instead of administrators, and the
+  /// heal backlog, which `tasks` obtains as part of the task list.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
               + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
-              + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events");
+              + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
+              + "|/admin/heal/backlog");
 
   private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";
 

@@ -63,6 +63,8 @@ final class JournalFakeOrigins {
   /// Whether snapshots are damaged as they are written, leaving their trailer intact.
   volatile boolean corruptsSnapshots;
 
+  volatile boolean rejectsMemberships;
+
   private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
   private final String clusterId;
@@ -127,6 +129,9 @@ final class JournalFakeOrigins {
     bus.handle(
         OriginJournalContract.WRITE_MEMBERSHIP.at(id),
         request -> {
+          if (rejectsMemberships) {
+            throw KintsugiException.of(FailureCode.UNAVAILABLE, "rejected");
+          }
           if (initialized) {
             memberships.put(id, request.bytes());
           }

@@ -3,6 +3,8 @@ package io.kintsugi.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.JobContract;
+import io.kintsugi.contract.JobContract.GetJob;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
@@ -12,6 +14,9 @@ import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -920,6 +925,21 @@ class JournalVerticleTest {
         .hasSize(DISKS)
         .noneMatch(file ->
             new String(file.toByteArray(), StandardCharsets.UTF_8).contains("wrapped-password"));
+  }
+
+  private TaskSummary maintenanceJob() {
+    var call = JobContract.of(TaskKind.JOURNAL_MAINTENANCE, null);
+    return bus.request(call, new GetJob()).await().job();
+  }
+
+  @Test
+  void maintenanceFailsWhileMembershipFilesCannotBeWritten() {
+    disks.rejectsMemberships = true;
+    startPool(2);
+    awaitCondition(() -> maintenanceJob().state() == TaskState.FAILING);
+    assertThat(maintenanceJob().reason()).startsWith("Cannot write the membership file");
+    disks.rejectsMemberships = false;
+    awaitCondition(() -> maintenanceJob().reason() == null);
   }
 
   @Test

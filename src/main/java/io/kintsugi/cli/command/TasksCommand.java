@@ -6,6 +6,7 @@ import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
+import io.kintsugi.web.DurationFormat;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.StringJoiner;
@@ -38,7 +39,8 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
       description = "Lists unfinished tasks and busy or failing jobs (the default).")
   int list(@Option(names = "--all", description = ALL_DESCRIPTION) boolean includeIdle) {
     var data = api().get("/api/v1/tasks");
-    var table = new TextTable("ID", "KIND", "STATE", "PROGRESS", "ETA", "LAST SUCCESS", "DETAIL");
+    var table =
+        new TextTable("ID", "KIND", "STATE", "PROGRESS", "ETA", "LAST SUCCESS", "NODE", "DETAIL");
     var listed =
         data.path("tasks")
             .valueStream()
@@ -51,8 +53,9 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
           task.path("kind").asText(),
           task.path("state").asText(),
           formatProgress(task.path("progress")),
-          eta.isNumber() ? UnitFormat.seconds(Duration.ofSeconds(eta.asLong())) : "-",
+          eta.isNumber() ? formatSeconds(eta.asLong()) : "-",
           formatAge(task.at("/runs/last_success")),
+          task.path("node").asText("-"),
           formatDetail(task));
     }
     return listed.isEmpty()
@@ -86,7 +89,11 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
       return "-";
     }
     long seconds = Duration.between(Instant.parse(time.asText()), Instant.now()).toSeconds();
-    return seconds < 1 ? "just now" : UnitFormat.seconds(Duration.ofSeconds(seconds)) + " ago";
+    return seconds < 1 ? "just now" : formatSeconds(seconds) + " ago";
+  }
+
+  private static String formatSeconds(long seconds) {
+    return DurationFormat.format(seconds * 1_000);
   }
 
   /// Names the subject unless the id does.

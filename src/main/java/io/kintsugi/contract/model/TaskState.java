@@ -7,7 +7,7 @@ public enum TaskState implements LabeledEnum {
   RUNNING,
   /// The task cannot proceed yet, and continues by itself once it can.
   WAITING,
-  /// An operator has paused or stopped the task.
+  /// The task continues only when an operator resumes it.
   PAUSED,
   /// Several runs in a row have failed, or the only one.
   FAILING,

@@ -266,7 +266,7 @@ public final class CatalogRebuilder {
         .compose(membership ->
             acceptedRisks.isEmpty()
                 ? Future.succeededFuture()
-                : membershipStore.publish(membership))
+                : membershipStore.publish(membership, _ -> {}))
         .compose(_ -> {
           phase = RebuildPhase.IMPORTING;
           return new UnjournaledVersionFinder(env, epoch, keys).adopt(adopted, notAdopted);

@@ -44,7 +44,9 @@ public final class JournalMaintenance {
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
   private final long snapshotBytes;
   private long lastSnapshotBytes;
-  private @Nullable String pruneError;
+
+  /// A failure on one origin, past which the current run has continued.
+  private @Nullable String originError;
 
   private Set<OriginIncarnation> replicaOrigins = Set.of();
 
@@ -76,14 +78,14 @@ public final class JournalMaintenance {
             .collect(Collectors.toSet());
   }
 
-  /// Does whatever maintenance is due. Fails at the end if superseded files could not be removed.
+  /// Does whatever maintenance is due. Fails at the end if a file could not be written or pruned.
   public Future<Void> run() {
     return tasks.submit(() -> {
-      pruneError = null;
+      originError = null;
       return updateMembership()
           .compose(_ -> listOrigins())
           .compose(this::runIfNeeded)
-          .compose(_ -> PeriodicJob.outcome(pruneError));
+          .compose(_ -> PeriodicJob.outcome(originError));
     });
   }
 
@@ -110,7 +112,7 @@ public final class JournalMaintenance {
     return membershipStore
         .loadFromCatalog()
         .compose(membership -> replicator.sync().map(membership::withSeq))
-        .compose(membershipStore::publish);
+        .compose(membership -> membershipStore.publish(membership, error -> originError = error));
   }
 
   private Future<List<OriginState>> listOrigins() {
@@ -279,7 +281,7 @@ public final class JournalMaintenance {
             new RemoveJournal(incarnation, names, reason))
         .onFailure(cause -> {
           var error = KintsugiException.from(cause).text();
-          pruneError = "Cannot prune the journal on " + id + ": " + error;
+          originError = "Cannot prune the journal on " + id + ": " + error;
           LOG.warn("Failed to prune journal files origin={} error={}", id, error);
         })
         .otherwiseEmpty();

@@ -137,10 +137,10 @@ final class TaskCollector {
   /// Automatic heals can number millions, so each cause is one task.
   private static TaskSummary summarize(CauseBacklog queue, Policies policies) {
     var kind = queue.cause() == HealCause.RESTRIPE ? TaskKind.RESTRIPE : TaskKind.HEAL;
-    var pauseReason =
+    var obstacle =
         policies.heal().autoHealEnabled() ? stopReason(policies) : "auto_heal_enabled is false";
     var eta = Progress.estimate(queue.completedLastMinute(), queue.open(), "", 60).etaSeconds();
-    return healWork(kind, null, queue.running() > 0, pauseReason, queue.reason())
+    return healWork(kind, null, queue.running() > 0, obstacle, queue.reason())
         .withId("auto/" + queue.cause().publicName())
         .withProgress(new Progress(null, queue.open(), "segments", eta));
   }
@@ -149,18 +149,13 @@ final class TaskCollector {
       TaskKind kind,
       @Nullable String subject,
       boolean running,
-      @Nullable String pauseReason,
+      @Nullable String obstacle,
       @Nullable String retryReason) {
     if (running) {
       return TaskSummary.of(kind, subject, TaskState.RUNNING, null);
     }
-    return pauseReason != null
-        ? TaskSummary.of(kind, subject, TaskState.PAUSED, pauseReason)
-        : TaskSummary.of(
-            kind,
-            subject,
-            TaskState.WAITING,
-            requireNonNullElse(retryReason, "queued for a heal worker"));
+    var reason = requireNonNullElse(retryReason, "queued for a heal worker");
+    return TaskSummary.of(kind, subject, TaskState.WAITING, requireNonNullElse(obstacle, reason));
   }
 
   private static @Nullable String stopReason(Policies policies) {
