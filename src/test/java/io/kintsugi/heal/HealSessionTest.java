@@ -33,6 +33,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -206,6 +207,7 @@ class HealSessionTest {
   }
 
   @Test
+  @Tag("slow")
   void resetsBackoffOnStartAndWhenOriginReturns() throws Exception {
     deploy("process-1");
     assertThat(services.catalog.backoffResets.poll(10, SECONDS)).isNotNull();

@@ -23,6 +23,7 @@ import java.util.Random;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -266,6 +267,7 @@ class TreeMetadataCacheTest {
 
   @Test
   @DisplayName("B7, B11: heap use stays within metadata_cache_mb")
+  @Tag("slow")
   void heapUseStaysWithinLimit() {
     long limit = 20_000_000;
     cache = new TreeMetadataCache(InstantSource.fixed(AT), limit);

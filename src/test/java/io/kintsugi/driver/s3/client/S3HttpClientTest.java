@@ -35,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -357,6 +358,7 @@ class S3HttpClientTest {
   }
 
   @Test
+  @Tag("slow")
   void unresponsiveServerTimesOut() throws Exception {
     write("objects/0a1/x", SMALL);
     var shortTimeout = new S3Driver(vertx, server.settings().withTimeout(Duration.ofSeconds(2)));
