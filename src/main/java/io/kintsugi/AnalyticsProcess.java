@@ -1,5 +1,7 @@
 package io.kintsugi;
 
+import java.time.InstantSource;
+import io.kintsugi.access.TokenRateLimiter;
 import io.kintsugi.analytics.AnalyticsControlVerticle;
 import io.kintsugi.analytics.AnalyticsWorkerVerticle;
 import io.kintsugi.cluster.NodeMembership;
@@ -110,6 +112,9 @@ final class AnalyticsProcess {
                 ? Future.succeededFuture(Principal.administrator("configured"))
                 : Future.failedFuture(
                     KintsugiException.of(FailureCode.AUTH_ERROR, "The token is not valid")));
+    bus.handle(
+        AccessContract.COUNT_TOKEN_REQUEST.local(),
+        new TokenRateLimiter(InstantSource.system(), System::nanoTime)::count);
     bus.handle(
         AccessContract.RECORD_AUDIT_ENTRY.local(),
         entry -> {

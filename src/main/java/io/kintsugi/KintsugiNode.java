@@ -48,7 +48,6 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -85,10 +84,9 @@ final class KintsugiNode {
   private final Vertx vertx;
   private boolean journalEnabled;
   private volatile ShutdownConfig shutdown;
-  private boolean stopping;
   private final Deque<Deployment> deployments = new ArrayDeque<>();
   private final Map<String, VerticleDeploymentConfig.Entry> runningEntries = new HashMap<>();
-  private final List<JsonObject> verticleStates = new ArrayList<>();
+  private final DeploymentReporter reporter;
 
   private KintsugiNode(
       NodeConfig config,
@@ -102,6 +100,7 @@ final class KintsugiNode {
     this.lock = lock;
     this.postgres = postgres;
     this.vertx = vertx;
+    reporter = new DeploymentReporter(vertx);
   }
 
   /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
@@ -322,7 +321,6 @@ final class KintsugiNode {
         config.cluster() != null
             || deploymentConfig.entries().stream()
                 .anyMatch(entry -> entry.name().equals("journal"));
-    publishStates(false);
     if (SecretFile.isReadableByOthers(keyFile(config))) {
       LOG.warn(
           "Cluster key is readable by other users; run chmod 600 on it file={}", keyFile(config));
@@ -340,7 +338,7 @@ final class KintsugiNode {
       }
     }
     membership.markReady(vertx);
-    publishStates(true);
+    reporter.reportReady();
   }
 
   private void deploy(VerticleDeploymentConfig.Entry entry, Future<Void> cancelled) {
@@ -364,9 +362,9 @@ final class KintsugiNode {
       var id = awaitDeployment(entry.name(), deploying.future(), SLOW_START_WARNING_INTERVAL);
       deployments.push(new Deployment(entry.name(), id));
       runningEntries.put(entry.name(), entry);
-      recordState(entry, "deployed");
+      reporter.recordDeployed(entry);
     } catch (RuntimeException e) {
-      recordState(entry, "failed");
+      reporter.recordFailed(entry, options.getConfig(), e);
       if (entry.required() || cancelled.isComplete()) {
         throw new StartupException(
             "Cannot start verticle " + entry.name() + ": " + e.getMessage(), e);
@@ -388,31 +386,6 @@ final class KintsugiNode {
             intervals * warningInterval.toSeconds());
       }
     }
-  }
-
-  private void recordState(VerticleDeploymentConfig.Entry entry, String state) {
-    verticleStates.add(
-        new JsonObject()
-            .put("name", entry.name())
-            .put("type", entry.type().getName())
-            .put("instances", entry.instances())
-            .put("threading", entry.threading().name())
-            .put("required", entry.required())
-            .put("state", state));
-    publishStates(false);
-  }
-
-  private void publishStates(boolean ready) {
-    vertx
-        .sharedData()
-        .<String, String>getLocalMap("kintsugi.node")
-        .put(
-            "state",
-            new JsonObject()
-                .put("ready", ready)
-                .put("stopping", stopping)
-                .put("verticles", new JsonArray(verticleStates))
-                .encode());
   }
 
   private JsonObject configFor(VerticleDeploymentConfig.Entry entry, NodeConfig config) {
@@ -541,7 +514,7 @@ final class KintsugiNode {
 
   /// Returns the base URL of a gateway (`rest` or `s3`), if it is deployed.
   Optional<String> url(String gateway) {
-    var ports = vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports");
+    var ports = HttpServerRegistry.of(vertx).ports();
     var scheme = config.tls() == null ? "http" : "https";
     var listenHost = config.hosts().getFirst();
     var host =
@@ -556,8 +529,7 @@ final class KintsugiNode {
   /// Reports the node as not ready, gives load balancers time to notice, and then closes the
   /// listeners and waits for the requests in progress.
   void drain() throws InterruptedException {
-    stopping = true;
-    publishStates(false);
+    reporter.reportStopping();
     VertxEnvironment.of(vertx, new JsonObject())
         .bus()
         .publish(MemberContract.NODE_STOPPING, new NodeStopping());

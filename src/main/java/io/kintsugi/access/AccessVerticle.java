@@ -71,10 +71,12 @@ public final class AccessVerticle extends VerticleBase {
         new CredentialResolver(credentials, issuer, initial, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
     var sessions = new BrowserSessionCodec(keys, env.clock());
+    var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
     return initial
         .load()
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
+          bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
           bus.handle(
               AccessContract.OPEN_BROWSER_SESSION,
               token -> Future.succeededFuture(sessions.issue(token)));

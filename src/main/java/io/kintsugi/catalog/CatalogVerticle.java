@@ -1,5 +1,6 @@
 package io.kintsugi.catalog;
 
+import org.jspecify.annotations.Nullable;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNull;
@@ -24,7 +25,6 @@ import io.kintsugi.catalog.origin.OriginRepository;
 import io.kintsugi.catalog.recovery.CatalogRecoveryHandlers;
 import io.kintsugi.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.catalog.scan.CatalogScanHandlers;
-import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -110,6 +110,7 @@ public final class CatalogVerticle extends VerticleBase {
 
   private final List<Pool> pools = new ArrayList<>();
   private final CatalogRollbackDetector rollbackDetector = new CatalogRollbackDetector();
+  private @Nullable PgPoolFactory poolFactory;
   private boolean clustered;
 
   @Override
@@ -158,15 +159,10 @@ public final class CatalogVerticle extends VerticleBase {
     if (clustered) {
       allSettings.putAll(CLUSTER_SETTINGS);
     }
-    var pool =
-        PgPoolFactory.open(
-            vertx,
-            name,
-            connectionConfig,
-            size,
-            allSettings,
-            idleTimeout,
-            this::checkNewConnection);
+    if (poolFactory == null) {
+      poolFactory = new PgPoolFactory(vertx, connectionConfig);
+    }
+    var pool = poolFactory.open(name, size, allSettings, idleTimeout, this::checkNewConnection);
     pools.add(pool);
     return pool;
   }
@@ -243,7 +239,7 @@ public final class CatalogVerticle extends VerticleBase {
     var journalEnabled = config.getBoolean("journal", false);
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
     var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
-    var dispatcher = new CatalogDispatcher(env, fence, changeLog, BucketDocumentEpoch.of(vertx));
+    var dispatcher = new CatalogDispatcher(env, fence, changeLog);
     var origins = new OriginRepository(db, env, fence);
     CatalogBucketHandlers.register(dispatcher, databases, config);
     CatalogObjectHandlers.register(dispatcher, databases, config);

@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import org.jspecify.annotations.Nullable;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -19,7 +20,35 @@ public final class MemberContract {
   public static final Topic<NodeStopping> NODE_STOPPING =
       new Topic<>("member.event.node-stopping.v1", NodeStopping.class).local();
 
+  /// Published by the node's main thread after each deployment and when it starts to stop.
+  public static final Topic<DeploymentState> DEPLOYMENT_CHANGED =
+      new Topic<>("member.event.deployment-changed.v1", DeploymentState.class).local();
+
+  /// Published by a deployed verticle when it stops working, and again when it recovers.
+  public static final Topic<ServiceProblem> SERVICE_PROBLEM_CHANGED =
+      new Topic<>("member.event.service-problem-changed.v1", ServiceProblem.class).local();
+
   public record NodeStopping() {}
+
+  /// The complete state so far, so that a late subscriber misses nothing. See [NodeInfo].
+  public record DeploymentState(
+      boolean ready, boolean stopping, List<VerticleState> verticles, Map<String, Integer> ports) {
+    public DeploymentState {
+      verticles = List.copyOf(verticles);
+      ports = Map.copyOf(ports);
+    }
+  }
+
+  /// The current problem of a service.
+  ///
+  /// @param service the verticle's name in `verticles.json`
+  /// @param problem null if the service works again
+  public record ServiceProblem(String service, @Nullable String problem) {}
+
+  /// A verticle on one node of the cluster.
+  ///
+  /// @param problem why it does not work, or null if it does
+  public record ServiceState(String node, String name, @Nullable String problem) {}
 
   public record GetNode() {}
 
@@ -45,8 +74,19 @@ public final class MemberContract {
   /// Deployment result of one verticle.
   ///
   /// @param state `deployed` or `failed`
+  /// @param problem why the verticle failed to start or does not work; free of secrets
   public record VerticleState(
-      String name, String type, int instances, String threading, boolean required, String state) {}
+      String name,
+      String type,
+      int instances,
+      String threading,
+      boolean required,
+      String state,
+      @Nullable String problem) {
+    public VerticleState withProblem(@Nullable String text) {
+      return new VerticleState(name, type, instances, threading, required, state, text);
+    }
+  }
 
   public record GetLogLevels() {}
 

@@ -1,5 +1,14 @@
 package io.kintsugi.member;
 
+import java.util.List;
+import java.util.HashMap;
+import java.time.Duration;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
+import io.kintsugi.contract.MemberContract.DeploymentState;
+import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetLogLevels;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.LogLevels;
@@ -10,64 +19,73 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Handles requests for the local node's state and log levels. The state comes from Vert.x local
-/// maps, in which `KintsugiNode` records deployments and each gateway records its port.
+/// Handles requests for the local node's state and log levels. The state combines the outcome of
+/// each deployment with the problems that running verticles report.
 final class LocalNodeInfo {
   private static final Logger LOG = LoggerFactory.getLogger(LocalNodeInfo.class);
-  private static final String STATE_KEY = "state";
+  private static final String ANALYTICS_WORKER = "worker";
 
-  private final String node;
+  /// The analytics worker reports every second, once it has opened its storage.
+  private static final Duration WORKER_REPORT_TIMEOUT = Duration.ofMinutes(1);
+
+  private final RuntimeEnvironment env;
   private final String version;
   private final Instant startedAt;
-  private final Map<String, String> deploymentState;
-  private final Map<String, Integer> ports;
+  private final Map<String, ServiceProblem> problems = new HashMap<>();
+  private DeploymentState deployment = new DeploymentState(false, false, List.of(), Map.of());
+  private long workerSeenNanos;
 
-  LocalNodeInfo(
-      String node,
-      String version,
-      Instant startedAt,
-      Map<String, String> deploymentState,
-      Map<String, Integer> ports) {
-    this.node = node;
+  LocalNodeInfo(RuntimeEnvironment env, String version, Instant startedAt) {
+    this.env = env;
     this.version = version;
     this.startedAt = startedAt;
-    this.deploymentState = deploymentState;
-    this.ports = ports;
+    var bus = env.bus();
+    bus.subscribe(MemberContract.DEPLOYMENT_CHANGED, this::onDeploymentChanged);
+    bus.subscribe(MemberContract.SERVICE_PROBLEM_CHANGED, this::onProblemChanged);
+    bus.subscribe(AnalyticsWorkerContract.WORKER_REPORTED.local(), this::onWorkerReported);
+  }
+
+  private void onDeploymentChanged(DeploymentState changed) {
+    deployment = changed;
+    workerSeenNanos = env.nanos();
+  }
+
+  private void onProblemChanged(ServiceProblem changed) {
+    problems.put(changed.service(), changed);
+  }
+
+  private void onWorkerReported(WorkerStatus worker) {
+    workerSeenNanos = env.nanos();
+    onProblemChanged(new ServiceProblem(ANALYTICS_WORKER, worker.problem()));
   }
 
   Future<NodeInfo> getNode(GetNode request) {
-    var state = new JsonObject(deploymentState.getOrDefault(STATE_KEY, "{}"));
-    var verticles =
-        state.getJsonArray("verticles", new JsonArray()).stream()
-            .map(JsonObject.class::cast)
-            .map(LocalNodeInfo::parseVerticleState)
-            .toList();
     return Future.succeededFuture(
         new NodeInfo(
-            node,
+            env.node(),
             version,
             startedAt,
-            state.getBoolean("ready", false),
-            state.getBoolean("stopping", false),
-            verticles,
-            ports));
+            deployment.ready(),
+            deployment.stopping(),
+            deployment.verticles().stream().map(this::addCurrentProblem).toList(),
+            deployment.ports()));
   }
 
-  private static VerticleState parseVerticleState(JsonObject json) {
-    return new VerticleState(
-        json.getString("name"),
-        json.getString("type"),
-        json.getInteger("instances"),
-        json.getString("threading"),
-        json.getBoolean("required"),
-        json.getString("state"));
+  private VerticleState addCurrentProblem(VerticleState verticle) {
+    if (verticle.problem() != null) {
+      return verticle;
+    }
+    if (verticle.name().equals(ANALYTICS_WORKER)
+        && env.nanos() - workerSeenNanos > WORKER_REPORT_TIMEOUT.toNanos()) {
+      return verticle.withProblem("not responding");
+    }
+    var reported = problems.get(verticle.name());
+    return reported == null ? verticle : verticle.withProblem(reported.problem());
   }
 
   Future<LogLevels> getLogLevels(GetLogLevels request) {

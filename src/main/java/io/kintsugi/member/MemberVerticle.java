@@ -14,11 +14,9 @@ public final class MemberVerticle extends VerticleBase {
     var env = VertxEnvironment.of(vertx, config());
     var nodeInfo =
         new LocalNodeInfo(
-            env.node(),
+            env,
             config().getString("version", "unknown"),
-            Instant.parse(config().getString("startedAt", env.clock().instant().toString())),
-            vertx.sharedData().getLocalMap("kintsugi.node"),
-            vertx.sharedData().getLocalMap("kintsugi.ports"));
+            Instant.parse(config().getString("startedAt", env.clock().instant().toString())));
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
     env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
     env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);

@@ -101,15 +101,13 @@ public final class RestAccessControl {
   /// Counts a call against the rate limit and checks the permission that the operation requires.
   public Future<Void> authorize(Caller caller, ApiOperation operation) {
     var rule = (PermissionRequired) rule(operation);
-    try {
-      authenticator.authorize(caller.principal(), rule.permission(), rule.limitClass());
-      return Future.succeededFuture();
-    } catch (KintsugiException failure) {
-      // Calls beyond the rate limit are not recorded, so that a token cannot flood the log.
-      return failure.is(FailureCode.FORBIDDEN)
-          ? runAudited(caller, operation, () -> Future.failedFuture(failure)).mapEmpty()
-          : Future.failedFuture(failure);
-    }
+    return authenticator
+        .authorize(caller.principal(), rule.permission(), rule.limitClass())
+        // Calls beyond the rate limit are not recorded, so that a token cannot flood the log.
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
+                ? runAudited(caller, operation, () -> Future.failedFuture(cause)).mapEmpty()
+                : Future.failedFuture(cause));
   }
 
   /// Checks the permission again during a long call, without counting against the rate limit.

@@ -61,8 +61,7 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves the REST API and the dashboard, and publishes their port in the shared map
-/// `kintsugi.ports`.
+/// Serves the REST API and the dashboard.
 public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
   private static final int DEFAULT_PORT = 9_000;
@@ -85,10 +84,7 @@ public final class RestVerticle extends VerticleBase {
           }
           return listen(env, hosts, version, contract, routes);
         })
-        .onSuccess(port -> {
-          vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
-          LOG.info("REST API listening: port={} hosts={}", port, hosts);
-        });
+        .onSuccess(port -> LOG.info("REST API listening: port={} hosts={}", port, hosts));
   }
 
   static List<RestRoute> routes(RuntimeEnvironment env, String version, StaticPageResource pages) {
@@ -161,7 +157,7 @@ public final class RestVerticle extends VerticleBase {
       String version,
       ApiContract contract,
       List<RestRoute> resources) {
-    var authenticator = new TokenAuthenticator(vertx, env, config());
+    var authenticator = new TokenAuthenticator(env, config());
     var accessControl =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "rest"), contract.operations());
@@ -180,7 +176,7 @@ public final class RestVerticle extends VerticleBase {
             .setHandle100ContinueAutomatically(true);
     return new HttpListeners(
             vertx, options, hosts, "--http-port", router, pipeline::onInvalidRequest)
-        .listen(config().getInteger("port", DEFAULT_PORT));
+        .listen("rest", config().getInteger("port", DEFAULT_PORT));
   }
 
   /// Builds the router from the OpenAPI contract.

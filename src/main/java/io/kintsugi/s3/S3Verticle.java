@@ -1,7 +1,6 @@
 package io.kintsugi.s3;
 
 import com.sun.management.UnixOperatingSystemMXBean;
-import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
@@ -22,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Runs the HTTP server of the S3 gateway, configured by [S3GatewayConfig]. All instances share one
-/// port, which is published under `s3` in the local map `kintsugi.ports`.
+/// port.
 public final class S3Verticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(S3Verticle.class);
 
@@ -41,10 +40,7 @@ public final class S3Verticle extends VerticleBase {
     var config = S3GatewayConfig.parse(config());
     return loadSecret(config)
         .compose(secret -> listen(config, secret))
-        .onSuccess(port -> {
-          vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("s3", port);
-          LOG.info("S3 gateway listening port={} hosts={}", port, config.hosts());
-        });
+        .onSuccess(port -> LOG.info("S3 gateway listening port={} hosts={}", port, config.hosts()));
   }
 
   private Future<Integer> listen(S3GatewayConfig config, String secret) {
@@ -60,7 +56,7 @@ public final class S3Verticle extends VerticleBase {
             env,
             config,
             new S3KeyResolver(env, configuredKey),
-            new BucketDocumentCache(env, BucketDocumentEpoch.of(vertx)));
+            new BucketDocumentCache(env));
     return new HttpListeners(
             vertx,
             options(),
@@ -69,7 +65,7 @@ public final class S3Verticle extends VerticleBase {
             dispatcher::onRequest,
             HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
         .onConnect(connections::onConnection)
-        .listen(config.port());
+        .listen("s3", config.port());
   }
 
   /// Divides the limits of the node among the instances. Clients get at most half of the file

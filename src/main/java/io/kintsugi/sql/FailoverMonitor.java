@@ -1,11 +1,15 @@
 package io.kintsugi.sql;
 
+import java.util.concurrent.atomic.AtomicReference;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.contract.DatabaseContract.PrimaryFound;
+import io.kintsugi.contract.DatabaseContract;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.shareddata.Shareable;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,30 +22,30 @@ import org.slf4j.LoggerFactory;
 ///
 /// A timeout cannot tell such a host from a slow statement. The monitor instead looks for the
 /// primary while a request is waiting and no connection has received anything for [#MAX_SILENCE].
-/// It closes connections only after another server has answered as the primary. All pools of a
-/// Vert.x instance share one thread-safe monitor per address.
-final class FailoverMonitor implements Shareable {
+/// It closes connections only after another server has answered as the primary.
+///
+/// Each verticle has its own thread-safe monitor, and tells the others on its node when the primary
+/// has changed.
+final class FailoverMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverMonitor.class);
   private static final Duration MAX_SILENCE = Duration.ofSeconds(3);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
+  private final MessageBus bus;
+  private final String database;
   private final PrimaryLocator locator;
+  private final AtomicReference<String> primaryInstanceId = new AtomicReference<>("");
 
   /// The open connections, each with the instance id of its server.
   private final Map<ChannelHandlerContext, String> connections = new ConcurrentHashMap<>();
 
   private volatile long lastResponseNanos = System.nanoTime();
 
-  private FailoverMonitor(PrimaryLocator locator) {
-    this.locator = locator;
-  }
-
-  static FailoverMonitor of(Vertx vertx, PgConnectionConfig address) {
-    return vertx
-        .sharedData()
-        .<String, FailoverMonitor>getLocalMap("kintsugi.sql")
-        .computeIfAbsent(
-            address.toString(), _ -> new FailoverMonitor(new PrimaryLocator(vertx, address)));
+  FailoverMonitor(Vertx vertx, PgConnectionConfig address) {
+    bus = new VertxMessageBus(vertx);
+    database = address.toString();
+    locator = new PrimaryLocator(vertx, address);
+    bus.subscribe(DatabaseContract.PRIMARY_FOUND, this::onPrimaryFound);
   }
 
   Future<PgConnectionConfig> locatePrimary() {
@@ -61,9 +65,26 @@ final class FailoverMonitor implements Shareable {
     pipeline.channel().closeFuture().addListener(_ -> connections.remove(context));
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // Closing fails the connection's statements.
   private void onPrimaryAnswered(String instanceId) {
     lastResponseNanos = System.nanoTime();
+    closeConnectionsToOtherServers(instanceId);
+    if (!primaryInstanceId.getAndSet(instanceId).equals(instanceId)) {
+      bus.publish(
+          DatabaseContract.PRIMARY_FOUND,
+          new PrimaryFound(database, locator.lastPrimaryHost(), instanceId));
+    }
+  }
+
+  private void onPrimaryFound(PrimaryFound found) {
+    if (found.database().equals(database)) {
+      primaryInstanceId.set(found.instanceId());
+      locator.prefer(found.host());
+      closeConnectionsToOtherServers(found.instanceId());
+    }
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // Closing fails the connection's statements.
+  private void closeConnectionsToOtherServers(String instanceId) {
     connections.forEach((context, serverInstanceId) -> {
       if (!serverInstanceId.equals(instanceId) && connections.remove(context) != null) {
         LOG.warn(

@@ -46,10 +46,7 @@ public final class FeatureDatabase {
         .executeBlocking(() -> migrate(config, schema))
         .map(address ->
             new FeatureDatabase(
-                PgPoolFactory.open(
-                    vertx,
-                    schema,
-                    requireNonNull(address),
+                new PgPoolFactory(vertx, requireNonNull(address)).open(schema,
                     poolSize,
                     Map.of("search_path", schema),
                     READ_TIMEOUT,

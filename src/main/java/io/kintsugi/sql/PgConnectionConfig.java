@@ -125,7 +125,7 @@ public record PgConnectionConfig(
     return Stream.concat(Stream.of(new HostAndPort(host, port)), otherHosts.stream());
   }
 
-  private String hostList() {
+  String hostList() {
     return hosts().map(HostAndPort::toString).collect(Collectors.joining(","));
   }
 

@@ -16,7 +16,8 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/// Creates Vert.x PostgreSQL connection pools with a bounded wait queue and a read timeout.
+/// Creates Vert.x PostgreSQL connection pools with a bounded wait queue and a read timeout. The
+/// pools of one factory share a [FailoverMonitor], so each verticle creates one factory.
 public final class PgPoolFactory {
   /// Further statements fail immediately instead of queueing in memory.
   private static final int MAX_WAIT_QUEUE_SIZE = 10_000;
@@ -26,12 +27,19 @@ public final class PgPoolFactory {
   /// Longer than any statement timeout.
   public static final Duration DEFAULT_READ_TIMEOUT = Duration.ofMinutes(12);
 
-  private PgPoolFactory() {}
+  private final Vertx vertx;
+  private final PgConnectionConfig address;
+  private final FailoverMonitor monitor;
+
+  public PgPoolFactory(Vertx vertx, PgConnectionConfig address) {
+    this.vertx = vertx;
+    this.address = address;
+    monitor = new FailoverMonitor(vertx, address);
+  }
 
   /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
-    return open(
-        vertx, "default", address, maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
+    return new PgPoolFactory(vertx, address).open("default", maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
   }
 
   /// Opens a pool whose connections use the given session settings.
@@ -40,15 +48,12 @@ public final class PgPoolFactory {
   /// @param readTimeout closes a connection that receives nothing for this long. It ends the
   ///   statements that [FailoverMonitor] does not, because no other primary has appeared
   /// @param connectHandler called for each new connection; must close it to release it to the pool
-  public static Pool open(
-      Vertx vertx,
+  public Pool open(
       String name,
-      PgConnectionConfig address,
       int maxSize,
       Map<String, String> settings,
       Duration readTimeout,
       Handler<SqlConnection> connectHandler) {
-
     var options =
         new PoolOptions()
             .setName(name)
@@ -60,7 +65,6 @@ public final class PgPoolFactory {
             .setIdleTimeout((int) readTimeout.toMillis() * 3 / 4)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
     var builder = PgBuilder.pool().with(options);
-    var monitor = FailoverMonitor.of(vertx, address);
     if (address.otherHosts().isEmpty()) {
       builder.connectingTo(connectOptions(name, address, settings));
     } else {
@@ -70,7 +74,7 @@ public final class PgPoolFactory {
     return builder
         .withConnectHandler(connection -> {
           setReadTimeout(connection, readTimeout);
-          watchForFailover(connection, monitor).onComplete(_ -> connectHandler.handle(connection));
+          watchForFailover(connection).onComplete(_ -> connectHandler.handle(connection));
         })
         .using(vertx)
         .build();
@@ -88,7 +92,7 @@ public final class PgPoolFactory {
     return options;
   }
 
-  private static Future<?> watchForFailover(SqlConnection connection, FailoverMonitor monitor) {
+  private Future<?> watchForFailover(SqlConnection connection) {
     return connection
         .query(PrimaryLocator.IDENTIFY_PRIMARY)
         .execute()

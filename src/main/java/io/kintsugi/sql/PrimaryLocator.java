@@ -46,6 +46,17 @@ final class PrimaryLocator {
     return search;
   }
 
+  String lastPrimaryHost() {
+    return lastPrimary.hostList();
+  }
+
+  /// Makes the next search begin with this host, instead of waiting for one that may have vanished.
+  void prefer(String host) {
+    servers.stream()
+        .filter(server -> server.hostList().equals(host))
+        .forEach(server -> lastPrimary = server);
+  }
+
   private Primary probeServers() throws ConnectException {
     var candidates = new ArrayList<>(servers);
     candidates.remove(lastPrimary);

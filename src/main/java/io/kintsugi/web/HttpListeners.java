@@ -61,10 +61,16 @@ public final class HttpListeners {
 
   /// Listens on all configured addresses, skipping IPv6 if it is disabled.
   ///
+  /// @param gateway the name under which the [HttpServerRegistry] lists the port
   /// @param port 0 for an ephemeral port shared by all instances of the verticle
   /// @return the bound port
-  public Future<Integer> listen(int port) {
-    return port == 0 ? bindAll(sharedPortId(), MAX_EPHEMERAL_ATTEMPTS) : bindAll(port, 1);
+  public Future<Integer> listen(String gateway, int port) {
+    var bound = port == 0 ? bindAll(sharedPortId(), MAX_EPHEMERAL_ATTEMPTS) : bindAll(port, 1);
+    return bound.andThen(result -> {
+      if (result.succeeded()) {
+        HttpServerRegistry.of(vertx).registerPort(gateway, result.result());
+      }
+    });
   }
 
   /// Returns a negative port number specific to this deployment.

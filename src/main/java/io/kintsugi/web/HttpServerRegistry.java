@@ -1,5 +1,7 @@
 package io.kintsugi.web;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Map;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServer;
@@ -14,7 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// The client-facing HTTP servers of one node, and their TLS certificate.
+/// The client-facing HTTP servers of one node, with their ports and TLS certificate.
 ///
 /// [HttpListeners] registers every server here, so the node can enable TLS, replace the certificate
 /// and drain requests without knowing which gateways are deployed. Thread-safe.
@@ -36,6 +38,7 @@ public final class HttpServerRegistry implements Shareable {
   private record Registration(HttpServer server, HttpServerOptions options) {}
 
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
+  private final Map<String, Integer> ports = new ConcurrentHashMap<>();
   private volatile @Nullable Tls tls;
 
   private HttpServerRegistry() {}
@@ -45,6 +48,11 @@ public final class HttpServerRegistry implements Shareable {
         .sharedData()
         .<String, HttpServerRegistry>getLocalMap("kintsugi.http")
         .computeIfAbsent("servers", _ -> new HttpServerRegistry());
+  }
+
+  /// Returns the listening port of each gateway.
+  public Map<String, Integer> ports() {
+    return Map.copyOf(ports);
   }
 
   /// Makes all servers that are created afterwards use TLS.
@@ -93,6 +101,10 @@ public final class HttpServerRegistry implements Shareable {
               case OPENSSL -> new OpenSSLEngineOptions();
               case JDK -> new JdkSSLEngineOptions();
             });
+  }
+
+  void registerPort(String gateway, int port) {
+    ports.put(gateway, port);
   }
 
   void register(HttpServer server, HttpServerOptions options) {

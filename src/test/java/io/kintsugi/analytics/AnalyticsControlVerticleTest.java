@@ -1,5 +1,6 @@
 package io.kintsugi.analytics;
 
+import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
@@ -66,7 +67,7 @@ class AnalyticsControlVerticleTest {
         .await();
     port =
         requireNonNull(
-            vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("rest"));
+            HttpServerRegistry.of(vertx).ports().get("rest"));
     client = new RestTestClient(port);
     await()
         .atMost(Duration.ofSeconds(60))

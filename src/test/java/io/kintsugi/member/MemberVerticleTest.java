@@ -1,5 +1,14 @@
 package io.kintsugi.member;
 
+import static org.awaitility.Awaitility.await;
+import java.util.function.Supplier;
+import java.util.List;
+import java.time.Duration;
+import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.DeploymentState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -14,7 +23,6 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.Map;
@@ -57,26 +65,50 @@ class MemberVerticleTest {
     assertThat(node.verticles()).isEmpty();
   }
 
+  private static VerticleState deployed(String name) {
+    return new VerticleState(name, "Verticle", 1, "EVENT_LOOP", false, "deployed", null);
+  }
+
+  private NodeInfo getNode() {
+    return bus.request(MemberContract.GET_NODE, new GetNode()).await();
+  }
+
   @Test
   void reportsDeployedVerticlesAndPorts() {
-    var scan =
-        new JsonObject()
-            .put("name", "scan")
-            .put("type", "io.kintsugi.scan.ScanVerticle")
-            .put("instances", 1)
-            .put("threading", "EVENT_LOOP")
-            .put("required", true)
-            .put("state", "deployed");
-    var state = new JsonObject().put("ready", true).put("verticles", new JsonArray().add(scan));
-    vertx.sharedData().<String, String>getLocalMap("kintsugi.node").put("state", state.encode());
-    vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("s3", 9001);
-    var node = bus.request(MemberContract.GET_NODE, new GetNode()).await();
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(true, false, List.of(deployed("scan")), Map.of("s3", 9001)));
+    var node = getNode();
     assertThat(node.ready()).isTrue();
     assertThat(node.ports()).containsExactly(Map.entry("s3", 9001));
-    assertThat(node.verticles())
-        .containsExactly(
-            new VerticleState(
-                "scan", "io.kintsugi.scan.ScanVerticle", 1, "EVENT_LOOP", true, "deployed"));
+    assertThat(node.verticles()).containsExactly(deployed("scan"));
+  }
+
+  @Test
+  void problemOfARunningVerticleIsShownUntilItRecovers() {
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(true, false, List.of(deployed("cache")), Map.of()));
+    bus.publish(MemberContract.SERVICE_PROBLEM_CHANGED, new ServiceProblem("cache", "read-only"));
+    assertThat(getNode().verticles().getFirst().problem()).isEqualTo("read-only");
+    bus.publish(MemberContract.SERVICE_PROBLEM_CHANGED, new ServiceProblem("cache", null));
+    assertThat(getNode().verticles()).containsExactly(deployed("cache"));
+  }
+
+  @Test
+  void analyticsWorkerThatNeverReportsIsNotResponding() {
+    var client = TestBusClient.deploy(vertx);
+    var time = new SimulatedTime(client.env());
+    var info = client.create(() -> new LocalNodeInfo(time, "1", Instant.EPOCH));
+    Supplier<List<VerticleState>> verticles =
+        () -> client.runOnContext(() -> info.getNode(new GetNode())).verticles();
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(true, false, List.of(deployed("worker")), Map.of()));
+    await().until(() -> verticles.get().equals(List.of(deployed("worker"))));
+
+    time.advance(Duration.ofMinutes(2));
+    assertThat(verticles.get().getFirst().problem()).isEqualTo("not responding");
   }
 
   @Test

@@ -1,5 +1,8 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.contract.access.AccessContract;
+import java.time.InstantSource;
+import io.kintsugi.access.TokenRateLimiter;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.ClusterContract.NodeList;
@@ -175,9 +178,12 @@ public final class RestBusStubs {
   private final Map<String, KintsugiException> failures = new ConcurrentHashMap<>();
   private final Map<String, Record> overrides = new ConcurrentHashMap<>();
   private final Set<String> hanging = ConcurrentHashMap.newKeySet();
+  private final TokenRateLimiter rateLimiter =
+      new TokenRateLimiter(InstantSource.system(), System::nanoTime);
 
   public RestBusStubs(MessageBus bus) {
     this.bus = bus;
+    bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
     stubSystem();
     stubScans();
     stubHeals();
@@ -254,7 +260,7 @@ public final class RestBusStubs {
     stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
     var rest =
         new VerticleState(
-            "rest", "io.kintsugi.rest.RestVerticle", 1, "EVENT_LOOP", true, "deployed");
+            "rest", "io.kintsugi.rest.RestVerticle", 1, "EVENT_LOOP", true, "deployed", null);
     var ports = Map.of("rest", 9000, "s3", 9001);
     stub(
         MemberContract.GET_NODE,

@@ -1,5 +1,6 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.web.HttpServerRegistry;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
@@ -52,7 +53,7 @@ public abstract class RestFixture {
 
   public int announcedPort() {
     return Objects.requireNonNull(
-        vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("rest"));
+        HttpServerRegistry.of(vertx).ports().get("rest"));
   }
 
   @BeforeEach

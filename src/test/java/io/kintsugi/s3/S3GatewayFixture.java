@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -47,7 +48,7 @@ public final class S3GatewayFixture implements AutoCloseable {
         vertx.deployVerticle(
             S3Verticle.class, new DeploymentOptions().setInstances(2).setConfig(config)));
     port =
-        requireNonNull(vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("s3"));
+        requireNonNull(HttpServerRegistry.of(vertx).ports().get("s3"));
   }
 
   private static void await(Future<?> future) {

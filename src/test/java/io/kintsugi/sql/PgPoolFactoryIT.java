@@ -1,5 +1,9 @@
 package io.kintsugi.sql;
 
+import io.vertx.core.Promise;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.contract.DatabaseContract.PrimaryFound;
+import io.kintsugi.contract.DatabaseContract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -41,6 +45,26 @@ class PgPoolFactoryIT {
             .await(20, TimeUnit.SECONDS);
     assertThat(rows.iterator().next().getString(0)).isEqualTo("off client");
     pool.close().await(20, TimeUnit.SECONDS);
+  }
+
+  @Test
+  void poolClosesItsConnectionsWhenAnotherVerticleFindsANewPrimary(Vertx vertx) {
+    var address = TestPostgres.freshDatabase();
+    var bus = new VertxMessageBus(vertx);
+    var announced = Promise.<PrimaryFound>promise();
+    bus.subscribe(DatabaseContract.PRIMARY_FOUND, announced::tryComplete);
+    var pool = PgPoolFactory.open(vertx, address, 1);
+    var connection = pool.getConnection().await();
+    var closed = Promise.<Void>promise();
+    connection.closeHandler(_ -> closed.tryComplete());
+    var found = announced.future().timeout(20, TimeUnit.SECONDS).await();
+    assertThat(found.toString()).doesNotContain(address.password());
+
+    bus.publish(
+        DatabaseContract.PRIMARY_FOUND,
+        new PrimaryFound(found.database(), found.host(), "another server"));
+    closed.future().timeout(20, TimeUnit.SECONDS).await();
+    pool.close().await();
   }
 
   @Test

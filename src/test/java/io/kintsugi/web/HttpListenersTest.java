@@ -64,7 +64,7 @@ class HttpListenersTest {
               "--port",
               request -> request.response().end(name),
               HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
-          .listen(port)
+          .listen("test", port)
           .onSuccess(ports::add);
     }
   }
@@ -84,7 +84,7 @@ class HttpListenersTest {
                 });
     int port =
         new HttpListeners(vertx, new HttpServerOptions(), HOSTS, "--port", handler, handler)
-            .listen(0)
+            .listen("test", 0)
             .await();
     var request = "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n%s\r\nok";
     var pipeline =
@@ -161,7 +161,7 @@ class HttpListenersTest {
             "--port",
             request -> request.response().end(),
             HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER);
-    assertThatThrownBy(() -> listeners.listen(9000).await())
+    assertThatThrownBy(() -> listeners.listen("test", 9000).await())
         .hasMessageContaining("Cannot listen on 203.0.113.7 port 9000");
   }
 }

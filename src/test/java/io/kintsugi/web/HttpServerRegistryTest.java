@@ -64,7 +64,7 @@ class HttpServerRegistryTest {
                         "--port",
                         this::handle,
                         HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
-                    .listen(0)
+                    .listen("test", 0)
                     .onSuccess(port::set);
     vertx.deployVerticle(server, new DeploymentOptions().setInstances(2)).await();
     return tls;

@@ -2,7 +2,6 @@ package io.kintsugi.catalog.dispatch;
 
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
-import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -14,8 +13,7 @@ import java.util.function.Function;
 public record CatalogDispatcher(
     RuntimeEnvironment env,
     CatalogFence fence,
-    ChangeLogRepository changeLog,
-    BucketDocumentEpoch documentEpoch) {
+    ChangeLogRepository changeLog) {
   public <Q extends Record, A extends Record> void handle(
       RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
     env.bus()
@@ -36,12 +34,10 @@ public record CatalogDispatcher(
 
   /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.
   public <A> Future<A> invalidateDocuments(String bucket, Future<A> change) {
-    return change.andThen(_ -> {
-      documentEpoch.advance();
-      env.bus()
-          .publish(
-              CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
-              new CatalogAttributeContract.BucketDocumentsChanged(bucket));
+    var changed = new CatalogAttributeContract.BucketDocumentsChanged(bucket);
+    return change.eventually(() -> {
+      env.bus().publish(CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED, changed);
+      return env.bus().request(CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS, changed);
     });
   }
 }

@@ -32,6 +32,14 @@ public final class AccessContract {
       new RpcMethod<>(
           "access.call.find-token.v1", FindToken.class, Principal.class, LOOKUP_TIMEOUT_MILLIS);
 
+  /// Fails with RATE_LIMIT_EXCEEDED, whose `retry_after` detail is in seconds. Needs no database.
+  public static final RpcMethod<CountTokenRequest, EmptyResponse> COUNT_TOKEN_REQUEST =
+      new RpcMethod<>(
+          "access.call.count-token-request.v1",
+          CountTokenRequest.class,
+          EmptyResponse.class,
+          LOOKUP_TIMEOUT_MILLIS);
+
   /// Issues a browser session that stands for a token. The caller must have verified the token.
   public static final RpcMethod<FindToken, BrowserSession> OPEN_BROWSER_SESSION =
       new RpcMethod<>(
@@ -266,6 +274,12 @@ public final class AccessContract {
       entries = List.copyOf(entries);
     }
   }
+
+  /// Counts an API request against a token's rate limit on the node that received it.
+  ///
+  /// @param limitClass the group of operations that share the limit
+  public record CountTokenRequest(
+      String node, String credentialId, String limitClass, int perMinute) {}
 
   private AccessContract() {}
 }

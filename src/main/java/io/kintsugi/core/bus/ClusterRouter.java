@@ -1,5 +1,6 @@
 package io.kintsugi.core.bus;
 
+import java.util.Set;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.stream.StreamFrame;
@@ -53,6 +54,9 @@ public final class ClusterRouter implements Shareable {
 
   /// The number of local handlers by address, except for those of [RpcMethod.Scope#LOCAL] calls.
   private final Map<String, Integer> handlerCounts = new ConcurrentHashMap<>();
+
+  /// For each [RpcMethod.Scope#ALL_LOCAL] call, the targets that address its individual handlers.
+  private final Map<String, Set<String>> localTargets = new ConcurrentHashMap<>();
 
   private final AtomicBoolean announcementScheduled = new AtomicBoolean();
   private volatile @Nullable Joined joined;
@@ -168,6 +172,11 @@ public final class ClusterRouter implements Shareable {
                 current.monitor().announce();
               });
     }
+  }
+
+  /// Returns the live, thread-safe set of the targets of an [RpcMethod.Scope#ALL_LOCAL] call.
+  Set<String> localTargets(String address) {
+    return localTargets.computeIfAbsent(address, _ -> ConcurrentHashMap.newKeySet());
   }
 
   boolean hasLocalHandler(String address) {

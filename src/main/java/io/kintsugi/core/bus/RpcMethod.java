@@ -2,7 +2,8 @@ package io.kintsugi.core.bus;
 
 import org.jspecify.annotations.Nullable;
 
-/// A typed request/response address on the [MessageBus]. Each request goes to one handler.
+/// A typed request/response address on the [MessageBus]. Each request goes to one handler, except
+/// in the scope [Scope#ALL_LOCAL].
 ///
 /// @param address `<feature>.call.<imperative>.v<major>`, optionally followed by `@<target>`
 /// @param timeoutMillis how long the caller waits; after a timeout the outcome is unknown
@@ -20,6 +21,9 @@ public record RpcMethod<Q extends Record, A extends Record>(
   public enum Scope {
     /// The caller's node.
     LOCAL,
+    /// Every handler on the caller's node, such as one per verticle instance. The request completes
+    /// when all have answered or timed out, with the first response unless any has failed.
+    ALL_LOCAL,
     /// The caller's node if it has a handler, otherwise any reachable node that has one.
     LOCAL_FIRST,
     /// The node that holds the service's lease. A request waits while the lease changes hands.
@@ -49,6 +53,11 @@ public record RpcMethod<Q extends Record, A extends Record>(
 
   public RpcMethod<Q, A> local() {
     return new RpcMethod<>(address, requestType, responseType, timeoutMillis, Scope.LOCAL, node);
+  }
+
+  public RpcMethod<Q, A> allLocal() {
+    return new RpcMethod<>(
+        address, requestType, responseType, timeoutMillis, Scope.ALL_LOCAL, node);
   }
 
   public RpcMethod<Q, A> singleton() {

@@ -1,5 +1,6 @@
 package io.kintsugi.core.bus;
 
+import java.util.UUID;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -97,9 +98,23 @@ public final class VertxMessageBus implements MessageBus {
   @Override
   public <Q extends Record, A extends Record> Future<A> request(
       RpcMethod<Q, A> method, Q request, long timeoutMillis) {
+    if (method.scope() == RpcMethod.Scope.ALL_LOCAL) {
+      return requestAll(method, request, timeoutMillis);
+    }
     return send(method, MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis), 0)
         .map(message -> message.body().unwrap(method.responseType()))
         .recover(cause -> Future.failedFuture(translateFailure(method, cause)));
+  }
+
+  private <Q extends Record, A extends Record> Future<A> requestAll(
+      RpcMethod<Q, A> method, Q request, long timeoutMillis) {
+    var responses =
+        router.localTargets(method.address()).stream()
+            .map(target -> request(method.local().at(target), request, timeoutMillis))
+            .toList();
+    return responses.isEmpty()
+        ? Future.failedFuture(noHandler(method))
+        : Future.join(responses).map(_ -> responses.getFirst().result());
   }
 
   /// Sends a request to the node that the method's scope selects.
@@ -170,6 +185,9 @@ public final class VertxMessageBus implements MessageBus {
   @Override
   public <Q extends Record, A extends Record> Registration handle(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
+    if (method.scope() == RpcMethod.Scope.ALL_LOCAL) {
+      return handleAsOneOfAll(method, handler);
+    }
     var consumer =
         eventBus.<MessageEnvelope>localConsumer(
             method.address(), message -> dispatch(method, handler, message));
@@ -183,6 +201,21 @@ public final class VertxMessageBus implements MessageBus {
         }
       });
     }
+    addRegistration(consumer.completion());
+    return consumer::unregister;
+  }
+
+  /// Gives the handler an address of its own, because Vert.x delivers a request to only one of the
+  /// consumers of an address.
+  private <Q extends Record, A extends Record> Registration handleAsOneOfAll(
+      RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
+    var target = UUID.randomUUID().toString();
+    var consumer =
+        eventBus.<MessageEnvelope>localConsumer(
+            method.at(target).address(), message -> dispatch(method, handler, message));
+    var targets = router.localTargets(method.address());
+    targets.add(target);
+    consumer.endHandler(_ -> targets.remove(target));
     addRegistration(consumer.completion());
     return consumer::unregister;
   }
@@ -227,12 +260,15 @@ public final class VertxMessageBus implements MessageBus {
       case TIMEOUT ->
           KintsugiException.of(
               FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
-      case NO_HANDLERS ->
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "No handler is registered for " + method.address());
+      case NO_HANDLERS -> noHandler(method);
       case RECIPIENT_FAILURE -> parseFailure(reply);
       case ERROR -> KintsugiException.from(cause);
     };
+  }
+
+  private static KintsugiException noHandler(RpcMethod<?, ?> method) {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE, "No handler is registered for " + method.address());
   }
 
   private static KintsugiException parseFailure(ReplyException reply) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves the services of `admin.proto` and publishes its port in the shared map `kintsugi.ports`.
+/// Serves the services of `admin.proto`.
 ///
 /// The protobuf classes are loaded on the first call, so that they do not delay the node's start.
 public final class GrpcVerticle extends VerticleBase {
@@ -39,7 +39,7 @@ public final class GrpcVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var authenticator = new TokenAuthenticator(vertx, env, config());
+    var authenticator = new TokenAuthenticator(env, config());
     var hosts =
         config().getJsonArray("hosts", JsonArray.of("127.0.0.1")).stream()
             .map(String.class::cast)
@@ -53,11 +53,8 @@ public final class GrpcVerticle extends VerticleBase {
                     "--grpc-port",
                     request -> handle(request, env, authenticator, contract),
                     HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
-                .listen(config().getInteger("port", 0)))
-        .onSuccess(port -> {
-          vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("grpc", port);
-          LOG.info("gRPC API listening: port={} hosts={}", port, hosts);
-        });
+                .listen("grpc", config().getInteger("port", 0)))
+        .onSuccess(port -> LOG.info("gRPC API listening: port={} hosts={}", port, hosts));
   }
 
   private void handle(

@@ -1,8 +1,9 @@
 package io.kintsugi.s3.bucket;
 
+import io.kintsugi.contract.catalog.CatalogAttributeContract.BucketDocumentsChanged;
+import io.kintsugi.contract.model.EmptyResponse;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
-import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
@@ -15,23 +16,22 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads and writes bucket documents for one gateway instance, and caches them for a second.
 ///
-/// A change on this node takes effect at once through [BucketDocumentEpoch], and a change on
-/// another node through its event. If the event is lost, the entry expires. Concurrent requests
-/// share one load. Failures and missing buckets are not cached.
+/// A change on this node waits until every instance has dropped its entry, so the next request sees
+/// it. A change on another node takes effect through its event or, if that is lost, when the entry
+/// expires. Concurrent requests share one load. Failures and missing buckets are not cached.
 public final class BucketDocumentCache {
   private static final long TTL_NANOS = CatalogAttributeContract.DOCUMENT_TTL.toNanos();
   private static final long MAX_CHARS = 4L * 1024 * 1024;
   private static final int ENTRY_OVERHEAD_CHARS = 512;
 
   /// @param loadStartNanos the documents reflect every change that was committed before this time
-  private record Entry(long epoch, long loadStartNanos, Future<BucketDocuments> documents) {
+  private record Entry(long loadStartNanos, Future<BucketDocuments> documents) {
     int weight() {
       return ENTRY_OVERHEAD_CHARS + (documents.succeeded() ? documents.result().totalChars() : 0);
     }
   }
 
   private final RuntimeEnvironment env;
-  private final BucketDocumentEpoch epoch;
   private final Cache<String, Entry> entries =
       Caffeine.newBuilder()
           .executor(Runnable::run)
@@ -39,9 +39,15 @@ public final class BucketDocumentCache {
           .<String, Entry>weigher((_, entry) -> entry.weight())
           .build();
 
-  public BucketDocumentCache(RuntimeEnvironment env, BucketDocumentEpoch epoch) {
+  public BucketDocumentCache(RuntimeEnvironment env) {
     this.env = env;
-    this.epoch = epoch;
+    env.bus()
+        .handle(
+            CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
+            changed -> {
+              entries.invalidate(changed.bucket());
+              return Future.succeededFuture(new EmptyResponse());
+            });
     env.bus()
         .subscribe(
             CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
@@ -52,7 +58,6 @@ public final class BucketDocumentCache {
   public Future<BucketDocuments> get(String bucket) {
     var entry = entries.getIfPresent(bucket);
     if (entry == null
-        || entry.epoch() != epoch.current()
         || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
       return load(bucket, entry == null ? null : entry.documents().result());
     }
@@ -63,7 +68,6 @@ public final class BucketDocumentCache {
 
   /// @param previous reused if nothing has changed, which preserves its parsed forms
   private Future<BucketDocuments> load(String bucket, @Nullable BucketDocuments previous) {
-    long loadEpoch = epoch.current();
     long startNanos = env.nanos();
     var documents =
         env.bus()
@@ -78,7 +82,7 @@ public final class BucketDocumentCache {
                   ? BucketDocuments.NONE
                   : BucketDocuments.unavailable(failure);
             });
-    var entry = new Entry(loadEpoch, startNanos, documents);
+    var entry = new Entry(startNanos, documents);
     entries.put(bucket, entry);
     return documents.onSuccess(loaded -> {
       if (loaded.isAvailable() && loaded.exists()) {
@@ -100,11 +104,15 @@ public final class BucketDocumentCache {
     return set(new SetBucketDocument(bucket, kind, null));
   }
 
-  /// Also advances the epoch here, because the catalog may run on another node.
+  /// Also invalidates from here, because the catalog may run on another node or answer too late.
   private Future<Void> set(SetBucketDocument request) {
     return env.bus()
         .request(CatalogAttributeContract.SET_BUCKET_DOCUMENT, request)
-        .andThen(_ -> epoch.advance())
+        .eventually(() ->
+            env.bus()
+                .request(
+                    CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
+                    new BucketDocumentsChanged(request.bucket())))
         .mapEmpty();
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.web.auth;
 
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.authorization.AccessPolicy;
@@ -15,7 +16,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.vertx.core.Future;
-import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
@@ -39,14 +39,13 @@ public final class TokenAuthenticator {
   private final boolean trustsLoopback;
   private final CredentialCache<Principal> tokens;
   private final CredentialCache<Principal> sessions;
-  private final TokenRateLimiter rateLimiter;
   private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
 
   /// Creates the authenticator of the calling verticle.
   ///
   /// @param config the verticle's configuration. Loopback is trusted only if `mode` is `dev`;
   ///   `rateLimits` maps a [RateLimitClass] to its requests per minute.
-  public TokenAuthenticator(Vertx vertx, RuntimeEnvironment env, JsonObject config) {
+  public TokenAuthenticator(RuntimeEnvironment env, JsonObject config) {
     this.env = env;
     trustsLoopback = "dev".equals(config.getString("mode"));
     tokens =
@@ -58,11 +57,6 @@ public final class TokenAuthenticator {
             secret ->
                 env.bus()
                     .request(AccessContract.FIND_BROWSER_SESSION, new FindBrowserSession(secret)));
-    rateLimiter =
-        vertx
-            .sharedData()
-            .<String, TokenRateLimiter>getLocalMap("kintsugi.rate-limiters")
-            .computeIfAbsent(env.node(), _ -> new TokenRateLimiter(env::nanos));
     var configured = config.getJsonObject("rateLimits", new JsonObject());
     for (var limitClass : RateLimitClass.values()) {
       int perMinute = configured.getInteger(limitClass.label(), limitClass.defaultPerMinute());
@@ -178,16 +172,26 @@ public final class TokenAuthenticator {
     return principal;
   }
 
-  /// Counts a call against the token's rate limit and checks its permission. Throws
+  /// Counts a call against the token's rate limit and checks its permission. Fails with
   /// RATE_LIMIT_EXCEEDED, whose `retry_after` detail is in seconds, or FORBIDDEN.
-  public void authorize(Principal principal, Permission permission, RateLimitClass limitClass) {
-    if (!principal.equals(LOOPBACK_ADMIN)) {
-      rateLimiter.acquire(
-          principal.credentialId(),
-          limitClass,
-          limits.getOrDefault(limitClass, limitClass.defaultPerMinute()),
-          env.clock().instant());
+  public Future<Void> authorize(
+      Principal principal, Permission permission, RateLimitClass limitClass) {
+    return countRequest(principal, limitClass)
+        .compose(_ -> {
+          AccessPolicy.require(principal, permission);
+          return Future.succeededFuture();
+        });
+  }
+
+  private Future<?> countRequest(Principal principal, RateLimitClass limitClass) {
+    if (principal.equals(LOOPBACK_ADMIN)) {
+      return Future.succeededFuture();
     }
-    AccessPolicy.require(principal, permission);
+    int perMinute = limits.getOrDefault(limitClass, limitClass.defaultPerMinute());
+    return env.bus()
+        .request(
+            AccessContract.COUNT_TOKEN_REQUEST,
+            new CountTokenRequest(
+                env.node(), principal.credentialId(), limitClass.label(), perMinute));
   }
 }

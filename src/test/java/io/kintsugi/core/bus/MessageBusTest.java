@@ -1,5 +1,7 @@
 package io.kintsugi.core.bus;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import java.util.concurrent.atomic.AtomicInteger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.FailureCode;
@@ -47,6 +49,26 @@ class MessageBusTest {
                   assertThat(response.text()).isEqualTo("hello!");
                   test.completeNow();
                 })));
+  }
+
+  @Test
+  void allLocalRequestWaitsForEveryCurrentHandler(Vertx vertx) {
+    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var method = ECHO.allLocal();
+    var request = new EchoRequest("x");
+    assertThatThrownBy(() -> bus.request(method, request).await())
+        .hasMessageContaining("No handler");
+
+    var calls = new AtomicInteger();
+    bus.handle(
+        method,
+        _ -> Future.succeededFuture(new EchoResponse("call " + calls.incrementAndGet())));
+    var silent = bus.handle(method, _ -> Promise.<EchoResponse>promise().future());
+    assertThatThrownBy(() -> bus.request(method, request, 200).await())
+        .hasMessageContaining("timed out");
+
+    silent.cancel();
+    assertThat(bus.request(method, request).await().text()).isEqualTo("call 2");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.events;
 
+import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -62,7 +63,7 @@ class ClusterEventsTest {
     node.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(RestFixture.ANY_PORT))
         .await();
     return requireNonNull(
-        node.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("rest"));
+        HttpServerRegistry.of(node).ports().get("rest"));
   }
 
   /// Returns the list that collects the `reason` of each event.

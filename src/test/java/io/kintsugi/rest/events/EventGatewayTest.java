@@ -1,5 +1,6 @@
 package io.kintsugi.rest.events;
 
+import io.kintsugi.web.HttpServerRegistry;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -101,7 +102,7 @@ class EventGatewayTest {
             RestVerticle.class, new DeploymentOptions().setConfig(config).setInstances(instances))
         .await();
     return requireNonNull(
-        vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("rest"));
+        HttpServerRegistry.of(vertx).ports().get("rest"));
   }
 
   private void addToken(String token, Permission permission) {

@@ -97,7 +97,7 @@ class GrpcVerticleTest {
 
   private void deploy(JsonObject config) {
     vertx.deployVerticle(new GrpcVerticle(), new DeploymentOptions().setConfig(config)).await();
-    var port = vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("grpc");
+    var port = HttpServerRegistry.of(vertx).ports().get("grpc");
     client = new GrpcTestClient(vertx, requireNonNull(port));
   }
 
@@ -327,7 +327,7 @@ class GrpcVerticleTest {
   void stalledRequestsAreLimitedAndDoNotLockOutOthers() {
     int port =
         requireNonNull(
-            vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("grpc"));
+            HttpServerRegistry.of(vertx).ports().get("grpc"));
     var http =
         vertx.createHttpClient(
             new HttpClientOptions()

@@ -1,11 +1,11 @@
 package io.kintsugi.s3.bucket;
 
+import io.kintsugi.contract.model.EmptyResponse;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.common.BucketDocumentEpoch;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.core.FailureCode;
@@ -24,7 +24,6 @@ class BucketDocumentCacheTest {
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient client = TestBusClient.deploy(vertx);
   private final SimulatedTime time = new SimulatedTime(client.env());
-  private final BucketDocumentEpoch epoch = new BucketDocumentEpoch();
   private final AtomicInteger loads = new AtomicInteger();
   private volatile Future<StoredBucketDocuments> stored = policy("first");
   private final BucketDocumentCache cache =
@@ -36,7 +35,7 @@ class BucketDocumentCacheTest {
                   loads.incrementAndGet();
                   return stored;
                 });
-        return new BucketDocumentCache(time, epoch);
+        return new BucketDocumentCache(time);
       });
 
   @AfterEach
@@ -86,12 +85,32 @@ class BucketDocumentCacheTest {
     var early = client.create(() -> cache.get("bucket"));
     await().until(() -> loads.get() == 1);
     stored = policy("changed");
-    epoch.advance();
+    client.request(
+        CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
+        new CatalogAttributeContract.BucketDocumentsChanged("bucket"));
     assertThat(get().text(POLICY)).isEqualTo("changed");
 
     slow.handle(policy("first"));
     early.await();
     assertThat(get().text(POLICY)).isEqualTo("changed");
+  }
+
+  @Test
+  void changeCompletesOnlyAfterEveryInstanceHasDroppedItsEntry() {
+    var other = TestBusClient.deploy(vertx);
+    var otherCache = other.create(() -> new BucketDocumentCache(new SimulatedTime(other.env())));
+    assertThat(other.runOnContext(() -> otherCache.get("bucket")).text(POLICY)).isEqualTo("first");
+    time.bus()
+        .handle(
+            CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+            request -> {
+              stored = policy(String.valueOf(request.content()));
+              return Future.succeededFuture(new EmptyResponse());
+            });
+
+    // No event is published and the clocks stand still, so only the invalidation can take effect.
+    client.runOnContext(() -> cache.put("bucket", POLICY, "second").map(true));
+    assertThat(other.runOnContext(() -> otherCache.get("bucket")).text(POLICY)).isEqualTo("second");
   }
 
   @Test

@@ -1,5 +1,7 @@
-package io.kintsugi.web.auth;
+package io.kintsugi.access;
 
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
+import io.kintsugi.web.auth.RateLimitClass;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -15,7 +17,7 @@ class TokenRateLimiterTest {
   private static final Instant START = Instant.parse("2024-01-20T15:30:00Z");
 
   private long nanos;
-  private final TokenRateLimiter limiter = new TokenRateLimiter(() -> nanos);
+  private final TokenRateLimiter limiter = new TokenRateLimiter(() -> START.plusNanos(nanos), () -> nanos);
 
   @Test
   void requestBeyondTheLimitIsRejectedUntilTheWindowEnds() {
@@ -33,12 +35,19 @@ class TokenRateLimiterTest {
             JsonObject.of("limit", 1_000, "window", "1m", "reset_at", "2024-01-20T15:31:00Z"));
     assertThatCode(() -> acquire("b", RateLimitClass.CONTROL)).doesNotThrowAnyException();
     assertThatCode(() -> acquire("a", RateLimitClass.ADMIN)).doesNotThrowAnyException();
+    assertThatCode(() -> acquire("node-2", "a", RateLimitClass.CONTROL)).doesNotThrowAnyException();
 
     nanos += Duration.ofSeconds(40).toNanos();
     assertThatCode(() -> acquire("a", RateLimitClass.CONTROL)).doesNotThrowAnyException();
   }
 
   private void acquire(String token, RateLimitClass limitClass) {
-    limiter.acquire(token, limitClass, limitClass.defaultPerMinute(), START.plusNanos(nanos));
+    acquire("node-1", token, limitClass);
+  }
+
+  private void acquire(String node, String token, RateLimitClass limitClass) {
+    limiter
+        .count(new CountTokenRequest(node, token, limitClass.label(), limitClass.defaultPerMinute()))
+        .await();
   }
 }

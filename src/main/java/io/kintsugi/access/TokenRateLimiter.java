@@ -1,30 +1,34 @@
-package io.kintsugi.web.auth;
+package io.kintsugi.access;
 
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.vertx.core.Future;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.TimeMeter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.vertx.core.shareddata.Shareable;
 import java.time.Duration;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.function.LongSupplier;
 
-/// Limits the requests of each token in one-minute windows. Thread-safe, because all gateways of a
-/// node share one instance.
-final class TokenRateLimiter implements Shareable {
+/// Limits the requests of each token in one-minute windows. Every node has its own limit, which all
+/// of its gateways share.
+public final class TokenRateLimiter {
   private static final Duration WINDOW = Duration.ofMinutes(1);
   private static final int MAX_BUCKETS = 100_000;
 
-  private record Key(String credentialId, RateLimitClass limitClass) {}
+  private record Key(String node, String credentialId, String limitClass) {}
 
+  private final InstantSource clock;
   private final TimeMeter timeMeter;
   private final Cache<Key, Bucket> buckets;
 
-  TokenRateLimiter(LongSupplier nanos) {
+  public TokenRateLimiter(InstantSource clock, LongSupplier nanos) {
+    this.clock = clock;
     timeMeter =
         new TimeMeter() {
           @Override
@@ -46,24 +50,26 @@ final class TokenRateLimiter implements Shareable {
             .build();
   }
 
-  /// Counts one request. Throws RATE_LIMIT_EXCEEDED if the current window has no requests left.
-  void acquire(String credentialId, RateLimitClass limitClass, int perMinute, Instant now) {
+  /// Counts one request. Fails with RATE_LIMIT_EXCEEDED if the current window has no requests left.
+  public Future<EmptyResponse> count(CountTokenRequest request) {
+    int perMinute = request.perMinute();
     var probe =
         buckets
-            .get(new Key(credentialId, limitClass), _ -> newBucket(perMinute))
+            .get(new Key(request.node(), request.credentialId(), request.limitClass()), _ -> newBucket(perMinute))
             .tryConsumeAndReturnRemaining(1);
     if (!probe.isConsumed()) {
       long waitNanos = probe.getNanosToWaitForRefill();
-      var resetAt = now.plusNanos(waitNanos + 999_999_999).truncatedTo(ChronoUnit.SECONDS);
-      throw new KintsugiException(
+      var resetAt = clock.instant().plusNanos(waitNanos + 999_999_999).truncatedTo(ChronoUnit.SECONDS);
+      return Future.failedFuture(new KintsugiException(
           FailureCode.RATE_LIMIT_EXCEEDED,
           "Too many requests",
           Map.of(
               "limit", Integer.toString(perMinute),
               "window", "1m",
               "reset_at", resetAt.toString(),
-              "retry_after", Long.toString(Math.ceilDiv(waitNanos, 1_000_000_000))));
+              "retry_after", Long.toString(Math.ceilDiv(waitNanos, 1_000_000_000)))));
     }
+    return Future.succeededFuture(new EmptyResponse());
   }
 
   private Bucket newBucket(int perMinute) {

@@ -1,0 +1,90 @@
+package io.kintsugi;
+
+import io.kintsugi.config.StartupException;
+import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.DeploymentState;
+import io.kintsugi.contract.MemberContract.VerticleState;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.web.HttpServerRegistry;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Records the outcome of each deployment and publishes the node's state for the `member` verticle.
+final class DeploymentReporter {
+  private static final Pattern SECRET_SETTING =
+      Pattern.compile("(?i).*(token|secret|secretKey|password)|postgres");
+  private static final Pattern URI_CREDENTIALS = Pattern.compile("://\\S*@");
+  private static final int MAX_CAUSE_CHARS = 300;
+
+  private final MessageBus bus;
+  private final HttpServerRegistry listeners;
+  private final List<VerticleState> verticles = new ArrayList<>();
+
+  DeploymentReporter(Vertx vertx) {
+    bus = new VertxMessageBus(vertx);
+    listeners = HttpServerRegistry.of(vertx);
+  }
+
+  void recordDeployed(VerticleDeploymentConfig.Entry entry) {
+    record(entry, "deployed", null);
+  }
+
+  void recordFailed(VerticleDeploymentConfig.Entry entry, JsonObject settings, Throwable cause) {
+    record(entry, "failed", "failed to start: " + describe(cause, settings));
+  }
+
+  void reportReady() {
+    publish(true, false);
+  }
+
+  void reportStopping() {
+    publish(false, true);
+  }
+
+  private synchronized void record(
+      VerticleDeploymentConfig.Entry entry, String state, @Nullable String problem) {
+    verticles.add(
+        new VerticleState(
+            entry.name(),
+            entry.type().getName(),
+            entry.instances(),
+            entry.threading().name(),
+            entry.required(),
+            state,
+            problem));
+    publish(false, false);
+  }
+
+  private synchronized void publish(boolean ready, boolean stopping) {
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(ready, stopping, verticles, listeners.ports()));
+  }
+
+  /// Returns one line for the health endpoints. A library's exception may quote a setting, so the
+  /// verticle's secrets and the credentials in URIs are removed.
+  static String describe(Throwable cause, JsonObject settings) {
+    var text =
+        switch (cause) {
+          case KintsugiException failure -> failure.text();
+          case StartupException failure -> String.valueOf(failure.getMessage());
+          default -> cause.toString();
+        };
+    for (var setting : settings) {
+      if (SECRET_SETTING.matcher(setting.getKey()).matches()
+          && setting.getValue() instanceof String secret
+          && !secret.isEmpty()) {
+        text = text.replace(secret, "***");
+      }
+    }
+    var line = URI_CREDENTIALS.matcher(text.lines().findFirst().orElse("")).replaceAll("://***@");
+    return line.substring(0, Math.min(line.length(), MAX_CAUSE_CHARS));
+  }
+}
