@@ -266,4 +266,5 @@ components:
         worker_nodes: {type: object, properties: {total: {type: integer}, healthy: {type: integer}}}
         storage: {type: object, properties: {total_size: {type: string}, free_space: {type: string}}}
         raft_status: {type: object}
+        failed_services: {type: array, items: {$ref: "#/components/schemas/FailedService"}}
       required: [status]

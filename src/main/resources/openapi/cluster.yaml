@@ -65,8 +65,10 @@ components:
         name: {type: string}
         state:
           type: string
-          enum: [up, unreachable, down]
-          description: An unreachable node is connected to the database but not to this node
+          enum: [up, degraded, unreachable, down]
+          description: >-
+            A degraded node has failed services. An unreachable node is connected to the database
+            but not to this node.
         address: {type: [string, "null"], description: Cluster address; null for a single node}
         version: {type: string}
         started_at: {type: string, format: date-time}
@@ -74,6 +76,7 @@ components:
         origins: {type: array, items: {type: string}, description: The shard origins that it hosts}
         origins_up: {type: integer}
         origins_draining: {type: integer}
+        failed_services: {type: array, items: {$ref: "#/components/schemas/FailedService"}}
         leases: {type: array, items: {type: string}, description: The singletons that it runs}
       required:
         - name
@@ -85,4 +88,5 @@ components:
         - origins
         - origins_up
         - origins_draining
+        - failed_services
         - leases

@@ -68,6 +68,15 @@ components:
       required: [status, last_check, error_message]
       additionalProperties: false
 
+    FailedService:
+      type: object
+      properties:
+        service: {type: string, description: The name of the verticle in verticles.json}
+        node: {type: string}
+        problem: {type: string}
+      required: [service, node, problem]
+      additionalProperties: false
+
     SystemHealth:
       type: object
       properties:
@@ -85,7 +94,9 @@ components:
             origins: {$ref: "#/components/schemas/Subsystem"}
             journal: {$ref: "#/components/schemas/Subsystem"}
             trees: {$ref: "#/components/schemas/Subsystem"}
-          required: [scanner, heal, gc, metrics, catalog, origins, journal, trees]
+            services: {$ref: "#/components/schemas/Subsystem"}
+          required:
+            [scanner, heal, gc, metrics, catalog, origins, journal, trees, services]
           additionalProperties: false
       required: [status, version, uptime_seconds, subsystems]
       additionalProperties: false

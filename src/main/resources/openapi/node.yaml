@@ -118,7 +118,8 @@ components:
               threading: {type: string}
               required: {type: boolean}
               state: {type: string, enum: [deployed, failed]}
-            required: [name, class, instances, threading, required, state]
+              problem: {type: [string, "null"], description: Why the verticle does not work}
+            required: [name, class, instances, threading, required, state, problem]
             additionalProperties: false
         ports:
           type: object

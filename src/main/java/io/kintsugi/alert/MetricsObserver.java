@@ -1,5 +1,8 @@
 package io.kintsugi.alert;
 
+import java.util.stream.Stream;
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.alert.rule.Observations;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregateSeries;
@@ -8,7 +11,6 @@ import io.kintsugi.contract.MetricsContract.SeriesValue;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.List;
@@ -25,10 +27,10 @@ final class MetricsObserver {
 
   private static final long TIMEOUT_MILLIS = 10_000;
 
-  private final MessageBus bus;
+  private final RuntimeEnvironment env;
 
   MetricsObserver(RuntimeEnvironment env) {
-    bus = env.bus();
+    this.env = env;
   }
 
   /// Fails if the metrics verticle does not respond.
@@ -39,7 +41,7 @@ final class MetricsObserver {
     return SequentialFutures.forEach(
             SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
             batch ->
-                bus.request(
+                env.bus().request(
                         MetricsContract.AGGREGATE_SERIES,
                         new AggregateSeries(batch),
                         TIMEOUT_MILLIS)
@@ -52,22 +54,34 @@ final class MetricsObserver {
         .map(_ -> addDatabaseUp(selectors, new Observations(values, resources)));
   }
 
-  /// Like [#query], but turns a failure into the single observation that the metrics service is
-  /// down, which it cannot report itself.
+  /// Like [#query], but after a failure observes only the services that are down: `metrics`, which
+  /// cannot report that itself, and those that the nodes report.
   Future<Observations> observe(List<AlertRule> rules) {
     return query(rules)
-        .otherwise(cause -> {
+        .recover(cause -> {
           LOG.debug("Metrics are unavailable to alert rules error={}", cause.getMessage());
-          var selectors = rules.stream().map(AlertRule::selector).toList();
-          var values = new HashMap<SeriesSelector, List<SeriesValue>>();
-          var labels = Map.of("service", "metrics");
-          selectors.stream()
-              .filter(selector -> selector.metric().equals("service_up"))
-              .filter(selector -> labels.entrySet().containsAll(selector.labels().entrySet()))
-              .forEach(
-                  selector -> values.put(selector, List.of(new SeriesValue(labels, 0, false))));
-          return addDatabaseUp(selectors, new Observations(values, Map.of()));
+          return ServiceSurvey.listFailed(env).map(failed -> observeServices(rules, failed));
         });
+  }
+
+  private static Observations observeServices(List<AlertRule> rules, List<ServiceState> failed) {
+    var down =
+        Stream.concat(Stream.of("metrics"), failed.stream().map(ServiceState::name))
+            .distinct()
+            .map(name -> new SeriesValue(Map.of("service", name), 0, false))
+            .toList();
+    var selectors = rules.stream().map(AlertRule::selector).toList();
+    var values = new HashMap<SeriesSelector, List<SeriesValue>>();
+    for (var selector : selectors) {
+      var matching =
+          down.stream()
+              .filter(value -> value.labels().entrySet().containsAll(selector.labels().entrySet()))
+              .toList();
+      if (selector.metric().equals("service_up") && !matching.isEmpty()) {
+        values.put(selector, matching);
+      }
+    }
+    return addDatabaseUp(selectors, new Observations(values, Map.of()));
   }
 
   /// The rules were just read from the database, so it is up.

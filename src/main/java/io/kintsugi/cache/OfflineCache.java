@@ -1,5 +1,8 @@
 package io.kintsugi.cache;
 
+import io.kintsugi.contract.MemberContract.ServiceProblem;
+import io.kintsugi.contract.MemberContract;
+import org.jspecify.annotations.Nullable;
 import io.kintsugi.cache.CacheIndex.Entry;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.AdmissionResult;
@@ -51,6 +54,7 @@ final class OfflineCache {
   private long stored;
   private long evicted;
   private long damaged;
+  private boolean diskFailing;
 
   OfflineCache(
       RuntimeEnvironment env,
@@ -137,8 +141,22 @@ final class OfflineCache {
     return new CacheEntryWriter(this, version, request.sizeBytes(), source)
         .run()
         .onComplete(_ -> lockedVersions.remove(version))
+        .onComplete(result -> reportDiskState(result.cause()))
         .compose(_ -> add(version, CacheFile.fileBytes(request.sizeBytes())))
         .map(_ -> new EmptyResponse());
+  }
+
+  /// Shows a disk that refuses writes in the node's health until a write succeeds. An aborted
+  /// transfer says nothing about the disk.
+  private void reportDiskState(@Nullable Throwable writeFailure) {
+    boolean failed = writeFailure instanceof IOException;
+    if (failed || (diskFailing && writeFailure == null)) {
+      diskFailing = failed;
+      env.bus()
+          .publish(
+              MemberContract.SERVICE_PROBLEM_CHANGED,
+              new ServiceProblem("cache", failed ? "cannot store copies: " + writeFailure : null));
+    }
   }
 
   private Future<Void> add(String version, long fileBytes) {

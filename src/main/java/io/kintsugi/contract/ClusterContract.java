@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.DrainAction;
@@ -17,6 +18,8 @@ public final class ClusterContract {
 
   public enum NodeState implements LabeledEnum {
     UP,
+    /// Answers, but one of its services does not work.
+    DEGRADED,
     /// Renews its registration in the database, but does not answer the reporting node.
     UNREACHABLE,
     DOWN
@@ -29,9 +32,10 @@ public final class ClusterContract {
   /// @param originsUp how many of the origins are online
   /// @param originsDraining how many of the origins are being drained or have been
   public record NodeView(
-      NodeRow row, NodeState state, List<String> origins, int originsUp, int originsDraining) {
+      NodeRow row, NodeState state, List<String> origins, int originsUp, int originsDraining, List<ServiceState> failedServices) {
     public NodeView {
       origins = List.copyOf(origins);
+      failedServices = List.copyOf(failedServices);
     }
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.member;
 
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.contract.ClusterContract.DrainNode;
 import io.kintsugi.contract.ClusterContract.ListNodes;
 import io.kintsugi.contract.ClusterContract.NodeList;
@@ -44,31 +46,34 @@ final class NodeAdministration {
   Future<NodeList> list(ListNodes request) {
     var rows = env.bus().request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows());
     var origins = listOrigins();
-    return Future.all(rows, origins)
+    var failed = ServiceSurvey.listFailed(env);
+    return Future.all(rows, origins, failed)
         .map(_ ->
             new NodeList(
                 env.node(),
                 env.bus().isClustered(),
-                rows.result().rows().stream().map(row -> toView(row, origins.result())).toList()));
+                rows.result().rows().stream().map(row -> toView(row, origins.result(), failed.result())).toList()));
   }
 
   private Future<List<OriginState>> listOrigins() {
     return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::origins);
   }
 
-  private NodeView toView(NodeRow row, List<OriginState> allOrigins) {
+  private NodeView toView(NodeRow row, List<OriginState> allOrigins, List<ServiceState> allFailed) {
+    var failed = allFailed.stream().filter(service -> row.name().equals(service.node())).toList();
     var origins = allOrigins.stream().filter(origin -> row.name().equals(origin.node())).toList();
     return new NodeView(
         row,
-        stateOf(row),
+        stateOf(row, failed),
         origins.stream().map(OriginState::id).toList(),
         (int) origins.stream().filter(OriginState::online).count(),
-        (int) origins.stream().filter(NodeAdministration::isDraining).count());
+        (int) origins.stream().filter(NodeAdministration::isDraining).count(),
+        failed);
   }
 
-  private NodeState stateOf(NodeRow row) {
+  private NodeState stateOf(NodeRow row, List<ServiceState> failed) {
     if (row.name().equals(env.node()) || env.bus().reachablePeers().contains(row.name())) {
-      return NodeState.UP;
+      return failed.isEmpty() ? NodeState.UP : NodeState.DEGRADED;
     }
     return row.live() ? NodeState.UNREACHABLE : NodeState.DOWN;
   }

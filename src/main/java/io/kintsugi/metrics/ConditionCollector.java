@@ -1,5 +1,7 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.job.JobCollector;
@@ -7,9 +9,6 @@ import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.ListHeals;
 import io.kintsugi.contract.JournalContract;
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.GetNode;
-import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.VerificationStatus;
@@ -43,7 +42,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond.
@@ -134,25 +132,15 @@ final class ConditionCollector {
   }
 
   private Future<?> pollServices() {
-    var infos = new ArrayList<NodeInfo>();
-    var requests =
-        Stream.concat(
-                Stream.of(MemberContract.GET_NODE),
-                env.bus().reachablePeers().stream().map(MemberContract.GET_NODE::onNode))
-            .map(call -> request(call, new GetNode()).onSuccess(infos::add))
-            .toList();
-    return Future.all(requests)
-        .compose(_ -> checkServices(infos))
+    return ServiceSurvey.listAll(env)
+        .compose(this::checkServices)
         .onComplete(result -> services = result.succeeded() ? result.result() : Map.of());
   }
 
-  /// A service is down if it failed to deploy on any reachable node, or if its status says so.
-  private Future<Map<String, Boolean>> checkServices(List<NodeInfo> infos) {
+  /// A service is down if it has a problem on any reachable node, or if its status says so.
+  private Future<Map<String, Boolean>> checkServices(List<ServiceState> states) {
     var up = new TreeMap<String, Boolean>();
-    infos.stream()
-        .flatMap(node -> node.verticles().stream())
-        .forEach(verticle ->
-            up.merge(verticle.name(), verticle.state().equals("deployed"), Boolean::logicalAnd));
+    states.forEach(state -> up.merge(state.name(), state.problem() == null, Boolean::logicalAnd));
     var checks = new ArrayList<Future<?>>();
     for (var name : List.copyOf(up.keySet())) {
       var call = STATUS_CALLS.get(name);

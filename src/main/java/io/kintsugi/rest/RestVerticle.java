@@ -111,7 +111,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new AlertRuleResource(env).routes());
     routes.addAll(new AlertChannelResource(env).routes());
     routes.addAll(new SeriesResource(env).routes());
-    routes.addAll(analyticsRoutes(env));
+    routes.addAll(analyticsRoutes(env, false));
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
@@ -123,7 +123,7 @@ public final class RestVerticle extends VerticleBase {
 
   /// Gives a standalone control or worker its own metrics, and refuses the storage operations.
   private List<RestRoute> restrictToAnalytics(RuntimeEnvironment env, List<RestRoute> all) {
-    var routes = analyticsRoutes(env);
+    var routes = analyticsRoutes(env, true);
     for (var path : List.of("/metrics", "/metrics/prometheus")) {
       routes.add(
           RestRoute.get(
@@ -144,10 +144,10 @@ public final class RestVerticle extends VerticleBase {
     return routes;
   }
 
-  private static List<RestRoute> analyticsRoutes(RuntimeEnvironment env) {
+  private static List<RestRoute> analyticsRoutes(RuntimeEnvironment env, boolean standalone) {
     var routes = new ArrayList<>(new IngestResource(env).routes());
     routes.addAll(new AggregateResource(env).routes());
-    routes.addAll(new WorkerResource(env).routes());
+    routes.addAll(new WorkerResource(env, standalone).routes());
     return routes;
   }
 

@@ -274,7 +274,8 @@ public final class RestBusStubs {
             NodeState.UP,
             List.of("disk-1"),
             1,
-            0);
+            0,
+            List.of());
     stub(ClusterContract.LIST_NODES, _ -> new NodeList("node-1", true, List.of(node)));
     stub(ClusterContract.DRAIN_NODE, _ -> node);
     stub(ClusterContract.REMOVE_NODE, _ -> new NodeRemoved("node-1", List.of("disk-1"), 0));

@@ -74,5 +74,15 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
           node.path("leases").valueStream().map(JsonNode::asText).collect(Collectors.joining(" ")));
     }
     table.print(out(), "");
+    for (var node : nodes) {
+      for (var failed : node.path("failed_services")) {
+        out()
+            .printf(
+                "%s on %s: %s%n",
+                failed.path("service").asText(),
+                failed.path("node").asText(),
+                failed.path("problem").asText());
+      }
+    }
   }
 }

@@ -1,5 +1,8 @@
 package io.kintsugi.rest.analytics;
 
+import io.kintsugi.rest.support.ServiceJsonMapper;
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.analytics.AnalyticsContract;
@@ -26,14 +29,19 @@ import java.util.TreeMap;
 /// REST endpoints for the health and membership of the analytics workers.
 public final class WorkerResource {
   private final RuntimeEnvironment env;
+  private final boolean standalone;
 
-  public WorkerResource(RuntimeEnvironment env) {
+  /// Creates the endpoints.
+  ///
+  /// @param standalone whether the process runs only analytics, and so has no `member` verticle
+  public WorkerResource(RuntimeEnvironment env, boolean standalone) {
     this.env = env;
+    this.standalone = standalone;
   }
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/health", request -> workers().map(list -> health(request, list))),
+        RestRoute.get("/health", this::health),
         RestRoute.get("/api/v1/analytics/workers", _ -> workers().map(WorkerResource::list)),
         RestRoute.delete("/api/v1/analytics/workers/{id}", this::remove));
   }
@@ -67,8 +75,23 @@ public final class WorkerResource {
     return leaders.values();
   }
 
+  private Future<RestResponse> health(RestRequest request) {
+    var workers = workers();
+    Future<List<ServiceState>> failed =
+        standalone ? Future.succeededFuture(List.of()) : ServiceSurvey.listFailed(env);
+    return failed.compose(services ->
+        workers
+            // Without a control there are no workers to list, and the failed services say why.
+            .recover(cause ->
+                services.stream().anyMatch(service -> service.name().equals("control"))
+                    ? Future.succeededFuture(
+                        new WorkerList(env.clock().instant(), List.of(), List.of()))
+                    : Future.failedFuture(cause))
+            .map(list -> health(request, list, services)));
+  }
+
   /// A process with a worker reports that worker's Raft state, and a control that of the leaders.
-  private RestResponse health(RestRequest request, WorkerList workers) {
+  private RestResponse health(RestRequest request, WorkerList workers, List<ServiceState> failed) {
     var leaders = leaders(workers);
     var local = workers.live().stream().filter(one -> one.node().equals(env.node())).findFirst();
     int total = workers.live().size() + workers.missing().size();
@@ -79,7 +102,7 @@ public final class WorkerResource {
         new JsonObject()
             .put(
                 "status",
-                !usable ? "unhealthy" : allLed && healthy == total ? "healthy" : "degraded");
+                !usable ? "unhealthy" : allLed && healthy == total && failed.isEmpty() ? "healthy" : "degraded");
     var caller = request.principal();
     if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
       var uptime = Duration.between(workers.startedAt(), env.clock().instant());
@@ -87,6 +110,9 @@ public final class WorkerResource {
               "uptime",
               uptime.toDays() + "d " + uptime.toHoursPart() + "h " + uptime.toMinutesPart() + "m")
           .put("worker_nodes", JsonObject.of("total", total, "healthy", healthy));
+      if (!failed.isEmpty()) {
+        json.put("failed_services", ServiceJsonMapper.toJson(failed));
+      }
       if (local.isPresent()) {
         json.put("storage", storage(local.get())).put("raft_status", raft(local.get().replicas()));
       } else {

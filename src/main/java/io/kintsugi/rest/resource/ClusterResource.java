@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.rest.support.ServiceJsonMapper;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.ClusterContract.DrainNode;
 import io.kintsugi.contract.ClusterContract.ListNodes;
@@ -58,6 +59,7 @@ public final class ClusterResource {
         .put("origins", new JsonArray(node.origins()))
         .put("origins_up", node.originsUp())
         .put("origins_draining", node.originsDraining())
+        .put("failed_services", ServiceJsonMapper.toJson(node.failedServices()))
         .put("leases", new JsonArray(row.leases()));
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
@@ -273,8 +275,9 @@ public final class HealthResource {
                 shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var policies = tryRequest(PolicyContract.GET_POLICIES, new GetPolicies());
+    var services = checkServices(policies);
     return Future.all(
-            List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, policies))
+            List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services))
         .map(_ ->
             new HealthSnapshot(
                 List.of(
@@ -285,9 +288,40 @@ public final class HealthResource {
                     journal.result(),
                     trees.result(),
                     catalog.result(),
-                    origins.result()),
+                    origins.result(),
+                    services.result()),
                 node.result().value(),
                 policies.result().value()));
+  }
+
+  private Future<ComponentHealth> checkServices(Future<OptionalResponse<Policies>> policies) {
+    var failed = ServiceSurvey.listFailed(env);
+    var missingNodes = listMissingNodes();
+    return Future.all(failed, missingNodes, policies)
+        .map(_ -> {
+          var services = new ArrayList<>(failed.result());
+          if (policies.result().value() == null) {
+            services.add(new ServiceState(env.node(), "policy", "not responding"));
+          }
+          return ComponentHealth.services(services, missingNodes.result(), env.clock().instant());
+        });
+  }
+
+  /// Returns no nodes while the catalog is down, which its own component reports.
+  private Future<List<String>> listMissingNodes() {
+    if (!env.bus().isClustered()) {
+      return Future.succeededFuture(List.of());
+    }
+    return env.bus()
+        .request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows(), TIMEOUT_MILLIS)
+        .map(nodes ->
+            nodes.rows().stream()
+                // A row without an address is a former name of a node that ran alone.
+                .filter(node -> node.address() != null)
+                .map(NodeRow::name)
+                .filter(name -> !name.equals(env.node()) && !env.bus().reachablePeers().contains(name))
+                .toList())
+        .otherwise(List.of());
   }
 
   /// A journal that is moving degrades a cluster, but a load balancer must keep sending requests.

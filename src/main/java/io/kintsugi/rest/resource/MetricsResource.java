@@ -1,5 +1,7 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.MemberContract.ServiceState;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValue;
@@ -147,7 +149,8 @@ public final class MetricsResource {
             .checkComponents()
             .compose(
                 components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
-            .map(MetricsContract.ScrapeResult::text));
+            .map(MetricsContract.ScrapeResult::text)
+.recover(this::exportFailedServices));
   }
 
   /// Responds with a process's own Prometheus text, followed by that of analytics if it is running.
@@ -159,6 +162,20 @@ public final class MetricsResource {
                 WorkerExposition.scrape(env).otherwise(""),
                 UserMetricExposition.scrape(env).otherwise("")))
         .map(parts -> RestResponse.text(PROMETHEUS, String.join("", parts.<String>list())));
+  }
+
+  /// If `metrics` failed to start, Prometheus still learns which services are down.
+  private Future<String> exportFailedServices(Throwable cause) {
+    return ServiceSurvey.listFailed(env)
+        .compose(failed -> {
+          var names = failed.stream().map(ServiceState::name).distinct().toList();
+          if (!names.contains("metrics")) {
+            return Future.failedFuture(cause);
+          }
+          var text = new StringBuilder("# TYPE kintsugi_service_up gauge\n");
+          names.forEach(name -> text.append("kintsugi_service_up{service=\"%s\"} 0\n".formatted(name)));
+          return Future.succeededFuture(text.toString());
+        });
   }
 
   private static Scrape scrapeRequest(List<ComponentHealth> components) {

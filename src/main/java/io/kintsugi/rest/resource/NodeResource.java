@@ -49,7 +49,8 @@ public final class NodeResource {
                     .put("instances", verticle.instances())
                     .put("threading", verticle.threading())
                     .put("required", verticle.required())
-                    .put("state", verticle.state()));
+                    .put("state", verticle.state())
+.put("problem", verticle.problem()));
           }
           var ports = new JsonObject(new TreeMap<>(node.ports()));
           return RestResponse.data(

@@ -1,5 +1,7 @@
 package io.kintsugi.rest.support;
 
+import java.util.stream.Stream;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.NodeSnapshot;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -100,6 +102,25 @@ public record ComponentHealth(
     return new ComponentHealth(name, RunState.RUNNING, Condition.HEALTHY, now, null);
   }
 
+  /// Summarizes the verticles of all nodes. A failed one only degrades the node, because a verticle
+  /// that object I/O needs is required to start and has a component of its own.
+  ///
+  /// @param missingNodes the registered nodes that cannot be reached
+  public static ComponentHealth services(
+      List<ServiceState> failed, List<String> missingNodes, Instant now) {
+    var problems =
+        Stream.concat(
+                failed.stream()
+                    .map(service ->
+                        "%s on %s: %s".formatted(service.name(), service.node(), service.problem())),
+                missingNodes.stream().map(node -> "node " + node + " is unreachable"))
+            .toList();
+    return problems.isEmpty()
+        ? healthy("services", now)
+        : new ComponentHealth(
+            "services", RunState.DEGRADED, Condition.DEGRADED, now, String.join("; ", problems));
+  }
+
   private static ComponentHealth unknown(String name, @Nullable String reason, Instant now) {
     return new ComponentHealth(name, RunState.FAILED, Condition.UNKNOWN, now, reason);
   }
@@ -171,7 +192,9 @@ public record ComponentHealth(
   /// @param files null if their state is unknown
   public ComponentHealth withFileOrigins(@Nullable Origins files) {
     if (files == null) {
-      return this;
+      return condition == Condition.UNHEALTHY
+          ? this
+          : withWarning("the state of the file origins is unknown");
     }
     var problems =
         files.origins().stream()

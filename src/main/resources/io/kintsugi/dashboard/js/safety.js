@@ -55,3 +55,11 @@ export function assessSafety({ data, error }, connected) {
   }
   return verdict('success', 'Your data is safe.', `No damage is known. ${tolerance}`);
 }
+
+/** Adds the failed services to a verdict. A danger to the data keeps the headline. */
+export function withServices(safety, services) {
+  if (!services || services.status === 'healthy') return safety;
+  const problem = `Not working: ${services.message}`;
+  if (safety.tone !== 'success' && safety.tone !== 'info') return { ...safety, detail: `${safety.detail} ${problem}` };
+  return verdict('warning', 'The system is degraded.', `${safety.headline} ${problem}`);
+}

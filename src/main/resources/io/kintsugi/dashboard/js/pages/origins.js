@@ -145,7 +145,8 @@ function NodeDrainButton({ node: { name, origins, origins_draining: draining } }
 function Nodes({ self, clustered, nodes }) {
   const columns = [
     ['Node', (node) => html`<strong>${node.name}</strong>${clustered && node.name === self && ' (serves this page)'}<${Detail}>${node.address}<//>`],
-    ['State', (node) => html`<${Status} value=${node.state} />`],
+    ['State', (node) => html`
+      <${Status} value=${node.state} />${node.failed_services.map(({ service, problem }) => html`<${Detail}>${service}: ${problem}<//>`)}`],
     ['Origins', (node) => html`
       ${node.origins_up} of ${node.origins.length} up<${Detail}>${node.origins_draining > 0 && `${node.origins_draining} draining`}<//>`],
     ['Version', (node) => node.version],

@@ -2,7 +2,7 @@ import { html } from '../lib.js';
 import { url, useResource } from '../api.js';
 import { connection, recentEvents } from '../events.js';
 import { Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
-import { assessSafety, countObjects } from '../safety.js';
+import { assessSafety, countObjects, withServices } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { HealProgress, ScanButton } from './tasks.js';
@@ -13,8 +13,9 @@ const OLD_REPORT_MILLIS = 60_000;
 const HEAL_OUTCOMES = { healthy: 'Verified, no damage', interrupted: 'Heal requeued', retry: 'Heal failed, will retry', unrecoverable: 'Cannot be healed' };
 const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'inbox', secondary: 'question-circle' };
 
-function Verdict({ durability }) {
-  const { tone, headline, detail } = assessSafety(durability, connection.use() !== 'disconnected');
+function Verdict({ durability, health }) {
+  const safety = assessSafety(durability, connection.use() !== 'disconnected');
+  const { tone, headline, detail } = withServices(safety, health.data?.components?.services);
   const old = Date.now() - Date.parse(durability.data?.at) > OLD_REPORT_MILLIS;
   return html`
     <section class="verdict tone-${tone}" id="verdict" role="status">
@@ -120,9 +121,9 @@ function Activity() {
 
 const componentName = (name) => ({ gc: 'Garbage collection', scst: 'SCST', vtl: 'VTL' })[name] ?? format.words(name);
 
-function Components() {
+function Components({ health }) {
   return html`
-    <${Loaded} resource=${useResource('/api/v1/health', ['system', 'storage'])}>
+    <${Loaded} resource=${health}>
       ${({ components = {} }) => {
         const entries = Object.entries(components);
         const failing = entries.filter(([, part]) => part.status !== 'healthy' && part.message);
@@ -140,12 +141,13 @@ function Components() {
 
 export function OverviewPage() {
   const durability = useResource('/api/v1/durability', ['task', 'storage', 'system'], 5_000);
+  const health = useResource('/api/v1/health', ['system', 'storage']);
   const originList = useResource('/api/v1/origins', ['storage']);
   const origins = originList.error ? undefined : originList.data?.origins;
   const alerts = useResource(OPEN_ALERTS, ['alert']);
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
-    <${Verdict} durability=${durability} />
+    <${Verdict} durability=${durability} health=${health} />
     <div class="stats">
       <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>
         <${Detail}>${durability.data && `${format.plural(durability.data.objects, 'object')} in ${format.plural(durability.data.buckets.length, 'bucket')}`}<//>
@@ -169,7 +171,7 @@ export function OverviewPage() {
       </div>
       <div>
         <${Card} title="Live activity" id="activity"><${Activity} /><//>
-        <${Card} title="Components"><${Components} /><//>
+        <${Card} title="Components"><${Components} health=${health} /><//>
       </div>
     </div>`;
 }
