@@ -1,6 +1,5 @@
 package io.kintsugi;
 
-import java.time.InstantSource;
 import io.kintsugi.access.TokenRateLimiter;
 import io.kintsugi.analytics.AnalyticsControlVerticle;
 import io.kintsugi.analytics.AnalyticsWorkerVerticle;
@@ -29,6 +28,7 @@ import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.time.InstantSource;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;

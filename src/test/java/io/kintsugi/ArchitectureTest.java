@@ -15,9 +15,11 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Deployable;
+import io.vertx.core.Vertx;
 import io.vertx.core.http.ClientAuth;
 import io.vertx.core.http.ConnectionPoolTooBusyException;
 import java.io.IOException;
@@ -30,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -74,6 +77,60 @@ class ArchitectureTest {
           "io.kintsugi cluster config",
           "journal journal.recovery journal.write",
           "s3.authorization s3.http");
+
+  /// The static state that ADR 15 allows.
+  private static final List<String> PROCESS_WIDE_STATE =
+      List.of(
+          "ApiContract.loaded",
+          "BlockBufferPool.IDLE",
+          "CrashPoint.INJECTOR",
+          "DataDirectoryLock.LOCKED_FILES",
+          "FileSystemIdentity.LAST_SYMLINKS",
+          "KernelSelector.SELECTED",
+          "KernelSelector.STARTED",
+          "KernelSelector.active",
+          "OffHeapPool.BLOCKS",
+          "OffHeapPool.CLEANER",
+          "OffHeapPool.HUGE_PAGES",
+          "ReedSolomonCodec.CODECS",
+          "TraceContext.LOCAL",
+          "UploadLimiter.SHARED");
+
+  /// Never modified after their class is initialized.
+  private static final List<String> CONSTANTS_OF_MUTABLE_TYPES =
+      List.of(
+          "BucketAccessRules.DEFAULT",
+          "BucketDocuments.NONE",
+          "BucketPolicy.EMPTY",
+          "CacheFile.MAGIC",
+          "Cid.PREFIX",
+          "CipherStream.EMPTY",
+          "CliTrainingRun.RESPONSE",
+          "Crc64Nvme.TABLES",
+          "DestinationPolicy.NAT64_LINK_LOCAL",
+          "FastCdcChunker.GEAR",
+          "GaloisField.PRODUCTS",
+          "Lookup.MISS",
+          "MessageEnvelope.NO_JSON",
+          "MetricDefinition.SLOTS",
+          "MetricsCollector.BY_SEVERITY",
+          "OfflineCacheClient.NO_TEE",
+          "PackBatchReader.EMPTY",
+          "PgSettings.STARTUP_SETTINGS",
+          "PoolTopology.FLAT",
+          "RestRequestPipeline.BADLY_ENCODED",
+          "S3RequestMetrics.BUCKETS",
+          "SftpDriver.CREATE_NEW",
+          "ShardHeader.MAGIC",
+          "ShardHeader.ZEROS",
+          "ShardVerifier.EMPTY",
+          "SixPlusTwoKernel.ROW",
+          "SmbFileAssembler.ACCESS",
+          "SmbFileAttributes.ALL_PARTS",
+          "StreamFrame.NO_DATA",
+          "StreamMultiplexer.OPTIONS",
+          "StripeReconstructor.EMPTY",
+          "UnitFormat.SIZES");
 
   private static final JavaClasses CODE =
       new ClassFileImporter()
@@ -288,6 +345,61 @@ class ArchitectureTest {
         .callMethod(Math.class, "random")
         .orShould()
         .callMethod(Thread.class, "sleep", long.class)
+        .check(CODE);
+  }
+
+  @Test
+  void onlyProcessWideResourcesUseSharedData() {
+    assertThat(SharedStateFinder.findSharedDataUsers(CODE))
+        .as("users of Vert.x shared data; send a bus message instead (ADR 15)")
+        .containsExactlyInAnyOrder("ClusterRouter", "HttpServerRegistry");
+  }
+
+  @Test
+  void onlyProcessWideResourcesAreMutableStatics() {
+    var found = SharedStateFinder.findMutableStatics(CODE);
+    var allowed = new HashSet<>(PROCESS_WIDE_STATE);
+    allowed.addAll(CONSTANTS_OF_MUTABLE_TYPES);
+    assertThat(found.stream().filter(field -> !allowed.contains(field)))
+        .as("mutable static fields; keep the state in a verticle instead (ADR 15)")
+        .isEmpty();
+    assertThat(allowed.stream().filter(field -> !found.contains(field)))
+        .as("obsolete exceptions")
+        .isEmpty();
+  }
+
+  @SuppressWarnings("unused") // Only inspected.
+  private static final class SharedStateExample {
+    static final List<String> IMMUTABLE = List.of();
+    static final Map<String, String> MAP = new HashMap<>();
+    static final AtomicLong COUNTER = new AtomicLong();
+    static final SharedStateExample HOLDER = new SharedStateExample();
+    static int plain;
+    int field;
+
+    Object share(Vertx vertx) {
+      return vertx.sharedData().getLocalMap("example");
+    }
+  }
+
+  @Test
+  void sharedStateRulesDetectEachKindOfSharing() {
+    var example = new ClassFileImporter().importClasses(SharedStateExample.class);
+    assertThat(SharedStateFinder.findSharedDataUsers(example))
+        .containsExactly("SharedStateExample");
+    assertThat(SharedStateFinder.findMutableStatics(example))
+        .map(name -> name.replace("SharedStateExample.", ""))
+        .containsExactlyInAnyOrder("MAP", "COUNTER", "HOLDER", "plain");
+  }
+
+  @Test
+  void onlyMemoryBudgetsReadsTheHeapSize() {
+    noClasses()
+        .that(not(type(MemoryBudgets.class)))
+        .should()
+        .callMethod(Runtime.class, "maxMemory")
+        .orShould()
+        .callMethod(MemoryBudgets.class, "heapBytes")
         .check(CODE);
   }
 

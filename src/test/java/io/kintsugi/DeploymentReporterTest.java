@@ -10,7 +10,8 @@ class DeploymentReporterTest {
   void causeIsOneLineWithoutSecrets() {
     var settings = JsonObject.of("adminToken", "kst_abc", "secretKey", "hunter22", "port", 9002);
     var cause =
-        new IllegalStateException("kst_abc hunter22 postgres://me:p@ss@db/x port 9002\nsecond line");
+        new IllegalStateException(
+            "kst_abc hunter22 postgres://me:p@ss@db/x port 9002\nsecond line");
     assertThat(DeploymentReporter.describe(cause, settings))
         .isEqualTo("java.lang.IllegalStateException: *** *** postgres://***@db/x port 9002");
   }

@@ -1,14 +1,14 @@
 package io.kintsugi.access;
 
-import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
-import io.kintsugi.contract.model.EmptyResponse;
-import io.vertx.core.Future;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.TimeMeter;
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
@@ -55,19 +55,23 @@ public final class TokenRateLimiter {
     int perMinute = request.perMinute();
     var probe =
         buckets
-            .get(new Key(request.node(), request.credentialId(), request.limitClass()), _ -> newBucket(perMinute))
+            .get(
+                new Key(request.node(), request.credentialId(), request.limitClass()),
+                _ -> newBucket(perMinute))
             .tryConsumeAndReturnRemaining(1);
     if (!probe.isConsumed()) {
       long waitNanos = probe.getNanosToWaitForRefill();
-      var resetAt = clock.instant().plusNanos(waitNanos + 999_999_999).truncatedTo(ChronoUnit.SECONDS);
-      return Future.failedFuture(new KintsugiException(
-          FailureCode.RATE_LIMIT_EXCEEDED,
-          "Too many requests",
-          Map.of(
-              "limit", Integer.toString(perMinute),
-              "window", "1m",
-              "reset_at", resetAt.toString(),
-              "retry_after", Long.toString(Math.ceilDiv(waitNanos, 1_000_000_000)))));
+      var resetAt =
+          clock.instant().plusNanos(waitNanos + 999_999_999).truncatedTo(ChronoUnit.SECONDS);
+      return Future.failedFuture(
+          new KintsugiException(
+              FailureCode.RATE_LIMIT_EXCEEDED,
+              "Too many requests",
+              Map.of(
+                  "limit", Integer.toString(perMinute),
+                  "window", "1m",
+                  "reset_at", resetAt.toString(),
+                  "retry_after", Long.toString(Math.ceilDiv(waitNanos, 1_000_000_000)))));
     }
     return Future.succeededFuture(new EmptyResponse());
   }

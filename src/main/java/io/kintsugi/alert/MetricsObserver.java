@@ -1,9 +1,8 @@
 package io.kintsugi.alert;
 
-import java.util.stream.Stream;
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.alert.rule.Observations;
+import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregateSeries;
 import io.kintsugi.contract.MetricsContract.SeriesSelector;
@@ -15,6 +14,7 @@ import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,7 +41,8 @@ final class MetricsObserver {
     return SequentialFutures.forEach(
             SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
             batch ->
-                env.bus().request(
+                env.bus()
+                    .request(
                         MetricsContract.AGGREGATE_SERIES,
                         new AggregateSeries(batch),
                         TIMEOUT_MILLIS)

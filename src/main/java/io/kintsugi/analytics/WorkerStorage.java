@@ -7,6 +7,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.json.JsonObject;
 import java.io.File;
@@ -71,7 +72,7 @@ final class WorkerStorage {
         new ReplicaSet.Settings(
             directory.resolve("raft"),
             directory.resolve(config.getString("databaseFile", "samples.duckdb")),
-            config.getLong("memoryBytes", Runtime.getRuntime().maxMemory() / 2),
+            config.getLong("memoryBytes", MemoryBudgets.PROCESS.offHeapAnalyticsBytes()),
             config.getLong("snapshotEntries", 5_000L),
             reserveBytes);
     founded = new MarkerFile(directory.resolve("founded"));

@@ -1,8 +1,5 @@
 package io.kintsugi.cache;
 
-import io.kintsugi.contract.MemberContract.ServiceProblem;
-import io.kintsugi.contract.MemberContract;
-import org.jspecify.annotations.Nullable;
 import io.kintsugi.cache.CacheIndex.Entry;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.AdmissionResult;
@@ -11,6 +8,8 @@ import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -28,6 +27,7 @@ import java.util.HashSet;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -1,6 +1,5 @@
 package io.kintsugi.catalog;
 
-import org.jspecify.annotations.Nullable;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNull;
@@ -45,6 +44,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -4,6 +4,7 @@ import io.kintsugi.BuildVersion;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.web.DurationFormat;
@@ -32,9 +33,8 @@ public sealed class NodeOptions permits ServeOptions {
   private static final int MIN_S3_SECRET_LENGTH = 8;
   private static final int DEFAULT_CACHE_GB = 10;
 
-  /// 100 MB, or an eighth of a small heap.
   private static final int DEFAULT_METADATA_CACHE_MB =
-      (int) Math.min(100, Runtime.getRuntime().maxMemory() / 8_000_000);
+      (int) (MemoryBudgets.PROCESS.treeMetadataBytes() / BYTES_PER_MB);
 
   @Option(names = "--node", description = "Name of this node (KINTSUGI_NODE), default node-1.")
   private @Nullable String node;

@@ -32,7 +32,12 @@ public final class ClusterContract {
   /// @param originsUp how many of the origins are online
   /// @param originsDraining how many of the origins are being drained or have been
   public record NodeView(
-      NodeRow row, NodeState state, List<String> origins, int originsUp, int originsDraining, List<ServiceState> failedServices) {
+      NodeRow row,
+      NodeState state,
+      List<String> origins,
+      int originsUp,
+      int originsDraining,
+      List<ServiceState> failedServices) {
     public NodeView {
       origins = List.copyOf(origins);
       failedServices = List.copyOf(failedServices);

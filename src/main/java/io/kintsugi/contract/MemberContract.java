@@ -1,11 +1,11 @@
 package io.kintsugi.contract;
 
-import org.jspecify.annotations.Nullable;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Bus API for the local node's deployment state and log levels. All calls are idempotent.
 public final class MemberContract {

@@ -25,6 +25,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.KeyRing;
@@ -129,7 +130,7 @@ final class HealScheduler {
         new RebalanceCoordinator(
             env, this::wake, () -> running.isEmpty() && !isStopped(), planning);
     outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved, planning);
-    memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
+    memoryBudget = new HealMemoryBudget(MemoryBudgets.PROCESS.healBytes());
     commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
     lastCheck = env.clock().instant();
   }

@@ -1,25 +1,25 @@
 package io.kintsugi.member;
 
-import java.util.List;
-import java.util.HashMap;
-import java.time.Duration;
-import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
-import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
-import io.kintsugi.contract.MemberContract.ServiceProblem;
-import io.kintsugi.contract.MemberContract.DeploymentState;
 import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.DeploymentState;
 import io.kintsugi.contract.MemberContract.GetLogLevels;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.LogLevels;
 import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
+import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
+import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,11 +33,14 @@ final class LocalNodeInfo {
   /// The analytics worker reports every second, once it has opened its storage.
   private static final Duration WORKER_REPORT_TIMEOUT = Duration.ofMinutes(1);
 
+  private static final Duration SLOW_DEPLOYMENT = Duration.ofSeconds(90);
+
   private final RuntimeEnvironment env;
   private final String version;
   private final Instant startedAt;
   private final Map<String, ServiceProblem> problems = new HashMap<>();
   private DeploymentState deployment = new DeploymentState(false, false, List.of(), Map.of());
+  private long deploymentChangedNanos;
   private long workerSeenNanos;
 
   LocalNodeInfo(RuntimeEnvironment env, String version, Instant startedAt) {
@@ -52,6 +55,7 @@ final class LocalNodeInfo {
 
   private void onDeploymentChanged(DeploymentState changed) {
     deployment = changed;
+    deploymentChangedNanos = env.nanos();
     workerSeenNanos = env.nanos();
   }
 
@@ -84,8 +88,18 @@ final class LocalNodeInfo {
         && env.nanos() - workerSeenNanos > WORKER_REPORT_TIMEOUT.toNanos()) {
       return verticle.withProblem("not responding");
     }
+    if (verticle.name().equals("member") && isStartStalled()) {
+      var last = deployment.verticles().getLast().name();
+      return verticle.withProblem("the verticle after " + last + " is still starting");
+    }
     var reported = problems.get(verticle.name());
     return reported == null ? verticle : verticle.withProblem(reported.problem());
+  }
+
+  private boolean isStartStalled() {
+    return !deployment.ready()
+        && !deployment.stopping()
+        && env.nanos() - deploymentChangedNanos > SLOW_DEPLOYMENT.toNanos();
   }
 
   Future<LogLevels> getLogLevels(GetLogLevels request) {

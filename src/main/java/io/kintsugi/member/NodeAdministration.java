@@ -1,6 +1,5 @@
 package io.kintsugi.member;
 
-import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.contract.ClusterContract.DrainNode;
 import io.kintsugi.contract.ClusterContract.ListNodes;
@@ -9,6 +8,7 @@ import io.kintsugi.contract.ClusterContract.NodeRemoved;
 import io.kintsugi.contract.ClusterContract.NodeState;
 import io.kintsugi.contract.ClusterContract.NodeView;
 import io.kintsugi.contract.ClusterContract.RemoveNode;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.DropNode;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
@@ -52,7 +52,9 @@ final class NodeAdministration {
             new NodeList(
                 env.node(),
                 env.bus().isClustered(),
-                rows.result().rows().stream().map(row -> toView(row, origins.result(), failed.result())).toList()));
+                rows.result().rows().stream()
+                    .map(row -> toView(row, origins.result(), failed.result()))
+                    .toList()));
   }
 
   private Future<List<OriginState>> listOrigins() {

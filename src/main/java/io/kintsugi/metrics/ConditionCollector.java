@@ -1,14 +1,14 @@
 package io.kintsugi.metrics;
 
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.common.ServiceSurvey;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.common.job.JobCollector;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.ListHeals;
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.VerificationStatus;
@@ -42,6 +42,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond.

@@ -4,6 +4,7 @@ import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
@@ -34,7 +35,6 @@ import org.jspecify.annotations.Nullable;
 ///   of the heap.
 /// - `packs`: false to store every shard in its own file.
 public final class ObjectVerticle extends VerticleBase {
-  private static final int HEAP_DIVISOR = 4;
   private static final int SMALL_RESERVE_DIVISOR = 16;
 
   private final DataPathConfig dataPathConfig;
@@ -109,7 +109,7 @@ public final class ObjectVerticle extends VerticleBase {
   }
 
   private long budgetBytes() {
-    long share = Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / context.getInstanceCount();
+    long share = MemoryBudgets.PROCESS.objectTransferBytes() / context.getInstanceCount();
     return config().getLong("streamBudgetBytes", share);
   }
 

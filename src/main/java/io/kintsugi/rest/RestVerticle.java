@@ -2,6 +2,7 @@ package io.kintsugi.rest;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -188,11 +189,10 @@ public final class RestVerticle extends VerticleBase {
       RestRequestPipeline pipeline,
       ApiContract contract,
       List<RestRoute> routes) {
+    long shareBytes = MemoryBudgets.PROCESS.blockRequestBytes() / context.getInstanceCount();
     var memoryLimiter =
         new BlockMemoryLimiter(
-            env,
-            config().getLong("blockBudgetBytes", BlockMemoryLimiter.defaultBudgetBytes()),
-            pipeline::rejectBeforeBody);
+            env, config().getLong("blockBudgetBytes", shareBytes), pipeline::rejectBeforeBody);
     var builder =
         RouterBuilder.create(vertx, contract.routing())
             .rootHandler(pipeline::onRequestStart)

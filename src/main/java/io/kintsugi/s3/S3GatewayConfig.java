@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
@@ -34,7 +35,6 @@ record S3GatewayConfig(
     @Nullable String domain,
     boolean signatureV2,
     boolean behindTlsProxy) {
-  private static final int HEAP_DIVISOR = 8;
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
@@ -61,7 +61,7 @@ record S3GatewayConfig(
         json.getString("secretKey"),
         json.getString("region", "us-east-1"),
         json.getInteger("maxConnections", 10_000),
-        json.getLong("requestMemoryBytes", Runtime.getRuntime().maxMemory() / HEAP_DIVISOR),
+        json.getLong("requestMemoryBytes", MemoryBudgets.PROCESS.requestHeadBytes()),
         Path.of(json.getString("spoolDirectory", System.getProperty("java.io.tmpdir"))),
         json.getLong("idleMillis", 60_000L),
         json.getLong("keepAliveMillis", 10_000L),

@@ -1,10 +1,9 @@
 package io.kintsugi.sql;
 
-import java.util.concurrent.atomic.AtomicReference;
-import io.kintsugi.core.bus.VertxMessageBus;
-import io.kintsugi.core.bus.MessageBus;
-import io.kintsugi.contract.DatabaseContract.PrimaryFound;
 import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.PrimaryFound;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
@@ -14,6 +13,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -46,11 +46,13 @@ public final class FeatureDatabase {
         .executeBlocking(() -> migrate(config, schema))
         .map(address ->
             new FeatureDatabase(
-                new PgPoolFactory(vertx, requireNonNull(address)).open(schema,
-                    poolSize,
-                    Map.of("search_path", schema),
-                    READ_TIMEOUT,
-                    SqlConnection::close)));
+                new PgPoolFactory(vertx, requireNonNull(address))
+                    .open(
+                        schema,
+                        poolSize,
+                        Map.of("search_path", schema),
+                        READ_TIMEOUT,
+                        SqlConnection::close)));
   }
 
   private static PgConnectionConfig migrate(JsonObject config, String schema) throws IOException {

@@ -39,7 +39,8 @@ public final class PgPoolFactory {
 
   /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
-    return new PgPoolFactory(vertx, address).open("default", maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
+    return new PgPoolFactory(vertx, address)
+        .open("default", maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
   }
 
   /// Opens a pool whose connections use the given session settings.

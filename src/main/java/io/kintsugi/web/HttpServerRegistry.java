@@ -1,7 +1,5 @@
 package io.kintsugi.web;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServer;
@@ -12,7 +10,9 @@ import io.vertx.core.net.OpenSSLEngineOptions;
 import io.vertx.core.shareddata.Shareable;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 

@@ -3,6 +3,7 @@ package io.kintsugi.web;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
@@ -14,9 +15,8 @@ import java.util.function.Supplier;
 /// An upload that does not fit is rejected at once. It cannot wait, because the HTTP server keeps
 /// reading a paused request until its own queue is full.
 public final class UploadLimiter {
-  /// Shared by all gateway instances; uses a quarter of the heap.
-  public static final UploadLimiter SHARED =
-      new UploadLimiter(Runtime.getRuntime().maxMemory() / 4);
+  /// Shared by all gateway instances.
+  public static final UploadLimiter SHARED = new UploadLimiter(MemoryBudgets.PROCESS.uploadBytes());
 
   /// The most that the server's queue and the gateway's buffer hold of a streamed body.
   private static final long MAX_BUFFERED_BYTES = 3L << 20;

@@ -1,12 +1,12 @@
 package io.kintsugi.access;
 
-import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
-import io.kintsugi.web.auth.RateLimitClass;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
 import io.kintsugi.rest.json.ErrorResponse;
+import io.kintsugi.web.auth.RateLimitClass;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,7 +17,8 @@ class TokenRateLimiterTest {
   private static final Instant START = Instant.parse("2024-01-20T15:30:00Z");
 
   private long nanos;
-  private final TokenRateLimiter limiter = new TokenRateLimiter(() -> START.plusNanos(nanos), () -> nanos);
+  private final TokenRateLimiter limiter =
+      new TokenRateLimiter(() -> START.plusNanos(nanos), () -> nanos);
 
   @Test
   void requestBeyondTheLimitIsRejectedUntilTheWindowEnds() {
@@ -47,7 +48,8 @@ class TokenRateLimiterTest {
 
   private void acquire(String node, String token, RateLimitClass limitClass) {
     limiter
-        .count(new CountTokenRequest(node, token, limitClass.label(), limitClass.defaultPerMinute()))
+        .count(
+            new CountTokenRequest(node, token, limitClass.label(), limitClass.defaultPerMinute()))
         .await();
   }
 }

@@ -7,6 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.GetNode;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregateSeries;
 import io.kintsugi.contract.MetricsContract.AggregatedSeries;
@@ -44,6 +48,7 @@ import java.security.KeyStore;
 import java.security.SecureRandom;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -75,6 +80,7 @@ class AlertVerticleIT {
   private final List<Alert> events = new CopyOnWriteArrayList<>();
   private volatile double originUp = 1;
   private volatile boolean metricsDown;
+  private volatile List<VerticleState> verticles = List.of();
   private String deployment = "";
 
   @BeforeEach
@@ -86,6 +92,7 @@ class AlertVerticleIT {
       new FakeLeases().register(bus);
       bus.subscribe(AlertContract.ALERT_CHANGED, events::add);
       bus.handle(MetricsContract.AGGREGATE_SERIES, this::aggregate);
+      bus.handle(MemberContract.GET_NODE, this::getNode);
       bus.handle(
           MetricsContract.LIST_METRIC_NAMES,
           _ -> Future.succeededFuture(new MetricNames(List.of("origin_up"))));
@@ -103,6 +110,11 @@ class AlertVerticleIT {
   void stop() {
     vertx.close().await();
     webhook.close();
+  }
+
+  private Future<NodeInfo> getNode(GetNode request) {
+    return Future.succeededFuture(
+        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, verticles, Map.of()));
   }
 
   private Future<AggregatedSeries> aggregate(AggregateSeries request) {
@@ -251,6 +263,18 @@ class AlertVerticleIT {
     deploy("node-1");
     settle();
     assertThat(webhook.accepted()).containsExactly(FIRING, RESOLVED);
+  }
+
+  @Test
+  void failedServiceIsReportedWhileMetricsAreDownToo() {
+    updateRule("{'name':'SystemServiceDown','forMillis':0,'resolveAfterMillis':0}");
+    verticles = List.of(new VerticleState("grpc", "", 1, "", false, "failed", "port in use"));
+    metricsDown = true;
+    await()
+        .untilAsserted(() ->
+            assertThat(alerts("'rule':'SystemServiceDown'"))
+                .extracting(Alert::title)
+                .containsExactlyInAnyOrder("Service metrics is down", "Service grpc is down"));
   }
 
   @Test

@@ -1,11 +1,15 @@
 package io.kintsugi.analytics;
 
-import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.DeploymentState;
+import io.kintsugi.contract.MemberContract.VerticleState;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.member.MemberVerticle;
 import io.kintsugi.proto.AnalyticsProto.AnalyticsResponse;
 import io.kintsugi.proto.AnalyticsProto.InsertRequest;
 import io.kintsugi.proto.AnalyticsProto.InsertResponse;
@@ -13,6 +17,7 @@ import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.rest.RestVerticle;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
@@ -57,6 +62,7 @@ class AnalyticsControlVerticleTest {
   @BeforeAll
   static void start() {
     vertx = Vertx.vertx();
+    vertx.deployVerticle(new MemberVerticle()).await();
     vertx.deployVerticle(new AnalyticsControlVerticle()).await();
     var config = JsonObject.of("directory", directory.toString());
     vertx
@@ -65,9 +71,7 @@ class AnalyticsControlVerticleTest {
     vertx
         .deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(RestFixture.ANY_PORT))
         .await();
-    port =
-        requireNonNull(
-            HttpServerRegistry.of(vertx).ports().get("rest"));
+    port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("rest"));
     client = new RestTestClient(port);
     await()
         .atMost(Duration.ofSeconds(60))
@@ -106,6 +110,20 @@ class AnalyticsControlVerticleTest {
               .method(method, HttpRequest.BodyPublishers.ofByteArray(body));
       return http.send(request.build(), HttpResponse.BodyHandlers.ofByteArray());
     }
+  }
+
+  @Test
+  void failedServiceDegradesHealth() {
+    var bus = new VertxMessageBus(vertx);
+    var grpc = new VerticleState("grpc", "", 1, "", false, "failed", "port in use");
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(true, false, List.of(grpc), Map.of()));
+    var health = client.get("/health").json();
+    bus.publish(
+        MemberContract.DEPLOYMENT_CHANGED, new DeploymentState(true, false, List.of(), Map.of()));
+    assertThat(health.getString("status")).isEqualTo("degraded");
+    assertThat(health.getJsonArray("failed_services").encode()).contains("grpc", "port in use");
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.kintsugi.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
@@ -13,6 +14,8 @@ import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
 import io.kintsugi.contract.ConfigContract;
 import io.kintsugi.contract.ConfigContract.Reconfigure;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
@@ -31,6 +34,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -172,6 +176,24 @@ class CacheVerticleTest {
     assertThatThrownBy(() -> read(7, length, 1))
         .satisfies(
             e -> assertThat(KintsugiException.from(e).is(FailureCode.INVALID_RANGE)).isTrue());
+  }
+
+  @Test
+  void diskThatRefusesWritesIsReportedUntilAWriteSucceeds() throws Exception {
+    var reports = new CopyOnWriteArrayList<ServiceProblem>();
+    caller.create(
+        () -> caller.env().bus().subscribe(MemberContract.SERVICE_PROBLEM_CHANGED, reports::add));
+    var cache = directory.resolve("cache");
+    Files.delete(cache);
+    Files.createFile(cache);
+    assertThatThrownBy(() -> store(1, content(1, 100))).isNotNull();
+    Files.delete(cache);
+    Files.createDirectory(cache);
+    store(1, content(1, 100));
+
+    await().until(() -> reports.size() == 2);
+    assertThat(reports.getFirst().problem()).startsWith("cannot store copies");
+    assertThat(reports.getLast().problem()).isNull();
   }
 
   @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Secret;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -121,7 +122,8 @@ class NodeOptionsTest {
     assertThat(config.gcGraceMillis()).isEqualTo(300_000);
     assertThat(config.gcOrphanGraceMillis()).isEqualTo(86_400_000);
     assertThat(config.compactBelowPercent()).isEqualTo(50);
-    assertThat(config.metadataCacheBytes()).isEqualTo(100_000_000);
+    assertThat(config.metadataCacheBytes())
+        .isEqualTo(MemoryBudgets.PROCESS.treeMetadataBytes() / 1_000_000 * 1_000_000);
     assertThat(config.logFormat()).isEqualTo("text");
     assertThat(config.logLevels()).isEmpty();
     assertThat(config.verticlesFile()).isEqualTo(Path.of("verticles.json"));

@@ -1,31 +1,31 @@
 package io.kintsugi.member;
 
-import static org.awaitility.Awaitility.await;
-import java.util.function.Supplier;
-import java.util.List;
-import java.time.Duration;
-import io.kintsugi.testing.TestBusClient;
-import io.kintsugi.core.SimulatedTime;
-import io.kintsugi.contract.MemberContract.ServiceProblem;
-import io.kintsugi.contract.MemberContract.NodeInfo;
-import io.kintsugi.contract.MemberContract.DeploymentState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.DeploymentState;
 import io.kintsugi.contract.MemberContract.GetLogLevels;
 import io.kintsugi.contract.MemberContract.GetNode;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -95,8 +95,12 @@ class MemberVerticleTest {
     assertThat(getNode().verticles()).containsExactly(deployed("cache"));
   }
 
-  @Test
-  void analyticsWorkerThatNeverReportsIsNotResponding() {
+  @ParameterizedTest
+  @CsvSource({
+    "worker, true, not responding",
+    "member, false, the verticle after member is still starting"
+  })
+  void silentWorkerOrStalledStartBecomesAProblem(String name, boolean ready, String problem) {
     var client = TestBusClient.deploy(vertx);
     var time = new SimulatedTime(client.env());
     var info = client.create(() -> new LocalNodeInfo(time, "1", Instant.EPOCH));
@@ -104,11 +108,11 @@ class MemberVerticleTest {
         () -> client.runOnContext(() -> info.getNode(new GetNode())).verticles();
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(true, false, List.of(deployed("worker")), Map.of()));
-    await().until(() -> verticles.get().equals(List.of(deployed("worker"))));
+        new DeploymentState(ready, false, List.of(deployed(name)), Map.of()));
+    await().until(() -> verticles.get().equals(List.of(deployed(name))));
 
     time.advance(Duration.ofMinutes(2));
-    assertThat(verticles.get().getFirst().problem()).isEqualTo("not responding");
+    assertThat(verticles.get().getFirst().problem()).isEqualTo(problem);
   }
 
   @Test

@@ -406,7 +406,15 @@ class MetricsVerticleTest {
     var verticles =
         Stream.of("heal:deployed", "gc:deployed", "cache:failed")
             .map(entry -> entry.split(":", -1))
-            .map(entry -> new VerticleState(entry[0], "", 1, "", true, entry[1], entry[1].equals("failed") ? "failed to start" : null))
+            .map(entry ->
+                new VerticleState(
+                    entry[0],
+                    "",
+                    1,
+                    "",
+                    true,
+                    entry[1],
+                    entry[1].equals("failed") ? "failed to start" : null))
             .toList();
     bus.handle(
         MemberContract.GET_NODE,

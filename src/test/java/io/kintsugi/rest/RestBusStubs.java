@@ -1,7 +1,5 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.contract.access.AccessContract;
-import java.time.InstantSource;
 import io.kintsugi.access.TokenRateLimiter;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.ClusterContract;
@@ -55,6 +53,7 @@ import io.kintsugi.contract.TreeContract.Trees;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeWriteContract;
+import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
@@ -134,6 +133,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

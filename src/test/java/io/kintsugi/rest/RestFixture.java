@@ -1,7 +1,7 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.web.HttpServerRegistry;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
@@ -52,8 +52,7 @@ public abstract class RestFixture {
   }
 
   public int announcedPort() {
-    return Objects.requireNonNull(
-        HttpServerRegistry.of(vertx).ports().get("rest"));
+    return Objects.requireNonNull(HttpServerRegistry.of(vertx).ports().get("rest"));
   }
 
   @BeforeEach

@@ -1,9 +1,9 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -47,8 +47,7 @@ public final class S3GatewayFixture implements AutoCloseable {
     await(
         vertx.deployVerticle(
             S3Verticle.class, new DeploymentOptions().setInstances(2).setConfig(config)));
-    port =
-        requireNonNull(HttpServerRegistry.of(vertx).ports().get("s3"));
+    port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("s3"));
   }
 
   private static void await(Future<?> future) {

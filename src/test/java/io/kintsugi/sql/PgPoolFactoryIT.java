@@ -1,12 +1,12 @@
 package io.kintsugi.sql;
 
-import io.vertx.core.Promise;
-import io.kintsugi.core.bus.VertxMessageBus;
-import io.kintsugi.contract.DatabaseContract.PrimaryFound;
-import io.kintsugi.contract.DatabaseContract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.PrimaryFound;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import io.vertx.sqlclient.Tuple;

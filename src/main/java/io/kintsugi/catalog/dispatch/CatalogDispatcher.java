@@ -11,9 +11,7 @@ import java.util.function.Function;
 /// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
 /// [FenceMode] requires.
 public record CatalogDispatcher(
-    RuntimeEnvironment env,
-    CatalogFence fence,
-    ChangeLogRepository changeLog) {
+    RuntimeEnvironment env, CatalogFence fence, ChangeLogRepository changeLog) {
   public <Q extends Record, A extends Record> void handle(
       RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
     env.bus()

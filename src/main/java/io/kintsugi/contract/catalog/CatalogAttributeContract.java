@@ -20,8 +20,8 @@ public final class CatalogAttributeContract {
       new Topic<>("catalog.event.bucket-documents-changed.v1", BucketDocumentsChanged.class);
 
   /// Makes every S3 gateway instance of this node drop the bucket's cached documents. Unlike the
-  /// event, it is acknowledged, so a change can take effect before its response is sent. An instance
-  /// that does not answer in time has nothing left to drop: its entry has expired by then.
+  /// event, it is acknowledged, so a change can take effect before its response is sent. An
+  /// instance that does not answer in time has nothing left to drop: its entry has expired by then.
   public static final RpcMethod<BucketDocumentsChanged, EmptyResponse> INVALIDATE_BUCKET_DOCUMENTS =
       new RpcMethod<>(
               "s3.call.invalidate-bucket-documents.v1",

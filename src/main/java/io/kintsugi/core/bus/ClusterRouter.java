@@ -1,6 +1,5 @@
 package io.kintsugi.core.bus;
 
-import java.util.Set;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.stream.StreamFrame;
@@ -18,6 +17,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;

@@ -1,6 +1,5 @@
 package io.kintsugi.core.bus;
 
-import java.util.UUID;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -18,6 +17,7 @@ import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -217,7 +217,10 @@ public final class VertxMessageBus implements MessageBus {
     targets.add(target);
     consumer.endHandler(_ -> targets.remove(target));
     addRegistration(consumer.completion());
-    return consumer::unregister;
+    return () -> {
+      targets.remove(target);
+      consumer.unregister();
+    };
   }
 
   /// Invokes the handler and replies even if it throws, because a timeout would leave the outcome

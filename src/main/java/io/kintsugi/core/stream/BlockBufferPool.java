@@ -1,18 +1,19 @@
 package io.kintsugi.core.stream;
 
+import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.concurrent.LinkedBlockingDeque;
 
 /// A process-wide, thread-safe pool of block-sized arrays. Reuse avoids zeroing and CPU cache
-/// misses. Idle arrays occupy at most 1/16 of the heap; callers limit how many are in use.
+/// misses. Idle arrays have a budget of their own; callers limit how many are in use.
 public final class BlockBufferPool {
   /// Only arrays of this length are pooled.
   public static final int BLOCK_BYTES = 256 * 1024;
 
   static final int MAX_IDLE_BLOCKS =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 16 / BLOCK_BYTES, 1, 1024);
+      (int) Math.max(MemoryBudgets.PROCESS.idleBlockBufferBytes() / BLOCK_BYTES, 1);
 
   /// With assertions enabled, released arrays are overwritten to expose use after release.
   private static final boolean POISON_ON_RELEASE = BlockBufferPool.class.desiredAssertionStatus();

@@ -1,5 +1,6 @@
 package io.kintsugi.driver.local;
 
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.driver.StorageDriver;
 import java.lang.foreign.Arena;
@@ -12,8 +13,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Pools off-heap buffers of one size. The kernel reads from and writes to them directly, whereas
-/// the JVM copies an array for every system call. The leased buffers of a pool total at most an
-/// eighth of the maximum heap size.
+/// the JVM copies an array for every system call. The leased buffers of a pool are limited by
+/// [MemoryBudgets#offHeapPoolBytes].
 final class OffHeapPool {
   /// For direct reads and writes. Besides the leases, it holds one buffer per reading thread.
   static final OffHeapPool HUGE_PAGES = new OffHeapPool(HugePages.BYTES, HugePages::allocate);
@@ -23,8 +24,6 @@ final class OffHeapPool {
       new OffHeapPool(
           BlockBufferPool.BLOCK_BYTES,
           () -> Arena.ofAuto().allocate(BlockBufferPool.BLOCK_BYTES, 64).asByteBuffer());
-
-  private static final long MAX_LEASED_BYTES = 512 << 20;
 
   /// With assertions enabled, released buffers are overwritten to expose use after release.
   private static final boolean POISON_ON_RELEASE = OffHeapPool.class.desiredAssertionStatus();
@@ -40,8 +39,7 @@ final class OffHeapPool {
 
   private OffHeapPool(int bufferBytes, Supplier<ByteBuffer> allocator) {
     this.allocator = allocator;
-    long budgetBytes =
-        Math.clamp(Runtime.getRuntime().maxMemory() / 8, bufferBytes, MAX_LEASED_BYTES);
+    long budgetBytes = Math.max(MemoryBudgets.PROCESS.offHeapPoolBytes(), bufferBytes);
     maxLeases = (int) (budgetBytes / bufferBytes);
     leasePermits = new Semaphore(maxLeases);
   }

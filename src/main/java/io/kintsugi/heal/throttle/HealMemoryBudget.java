@@ -3,9 +3,8 @@ package io.kintsugi.heal.throttle;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.StripeLayout;
 
-/// Sizes the transfer windows of concurrent heals from a budget of one sixth of the heap. Larger
-/// windows cost less CPU. When the budget is exhausted, a heal gets the minimum window instead of
-/// waiting.
+/// Sizes the transfer windows of concurrent heals from a memory budget. Larger windows cost less
+/// CPU. When the budget is exhausted, a heal gets the minimum window instead of waiting.
 public final class HealMemoryBudget {
   static final int MIN_BLOCKS = StreamTransport.SHARD_WINDOW_BYTES / StripeLayout.BLOCK_BYTES;
 
@@ -17,8 +16,8 @@ public final class HealMemoryBudget {
 
   private long freeBytes;
 
-  public HealMemoryBudget(long maxHeapBytes) {
-    freeBytes = maxHeapBytes / 6;
+  public HealMemoryBudget(long budgetBytes) {
+    freeBytes = budgetBytes;
   }
 
   /// Memory for a window of `blocks` blocks on each of `shards` shards.

@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginContract.ShardOpened;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.format.StripeLayout;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class ShardBlockStream {
   /// The flow-control window. A local origin reads half of it per I/O task. With a small heap,
   /// concurrent downloads matter more than fewer thread switches.
-  static final int WINDOW_BLOCKS = Runtime.getRuntime().maxMemory() > 512L << 20 ? 4 : 2;
+  static final int WINDOW_BLOCKS = MemoryBudgets.PROCESS.isSmallHeap() ? 2 : 4;
 
   /// The greatest distance between stripes that are read concurrently.
   private static final int MAX_BLOCK_DISTANCE = 4;

@@ -1,9 +1,8 @@
 package io.kintsugi.rest.analytics;
 
-import io.kintsugi.rest.support.ServiceJsonMapper;
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.ListWorkers;
@@ -16,6 +15,7 @@ import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.ServiceJsonMapper;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -102,7 +102,9 @@ public final class WorkerResource {
         new JsonObject()
             .put(
                 "status",
-                !usable ? "unhealthy" : allLed && healthy == total && failed.isEmpty() ? "healthy" : "degraded");
+                !usable
+                    ? "unhealthy"
+                    : allLed && healthy == total && failed.isEmpty() ? "healthy" : "degraded");
     var caller = request.principal();
     if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
       var uptime = Duration.between(workers.startedAt(), env.clock().instant());

@@ -87,7 +87,8 @@ final class SockJsEventBridge {
     var request = context.request().pause();
     authenticator
         .authenticate(request)
-        .compose(principal -> authenticator.authorize(principal, Permission.MONITORING_READ, RateLimitClass.ADMIN))
+        .compose(principal ->
+            authenticator.authorize(principal, Permission.MONITORING_READ, RateLimitClass.ADMIN))
         .map(_ -> new Handshake(EventClient.channelOf(request), admission.admit(request)))
         .andThen(_ -> request.resume())
         .onSuccess(handshake -> context.put(HANDSHAKE_KEY, handshake).next())

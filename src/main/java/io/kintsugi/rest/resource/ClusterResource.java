@@ -1,6 +1,5 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.rest.support.ServiceJsonMapper;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.ClusterContract.DrainNode;
 import io.kintsugi.contract.ClusterContract.ListNodes;
@@ -12,6 +11,7 @@ import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.ServiceJsonMapper;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -1,14 +1,14 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValues;
@@ -319,7 +319,8 @@ public final class HealthResource {
                 // A row without an address is a former name of a node that ran alone.
                 .filter(node -> node.address() != null)
                 .map(NodeRow::name)
-                .filter(name -> !name.equals(env.node()) && !env.bus().reachablePeers().contains(name))
+                .filter(
+                    name -> !name.equals(env.node()) && !env.bus().reachablePeers().contains(name))
                 .toList())
         .otherwise(List.of());
   }

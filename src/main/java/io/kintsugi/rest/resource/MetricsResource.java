@@ -1,7 +1,7 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.MetricsContract.MetricValue;
@@ -150,7 +150,7 @@ public final class MetricsResource {
             .compose(
                 components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
             .map(MetricsContract.ScrapeResult::text)
-.recover(this::exportFailedServices));
+            .recover(this::exportFailedServices));
   }
 
   /// Responds with a process's own Prometheus text, followed by that of analytics if it is running.
@@ -173,7 +173,8 @@ public final class MetricsResource {
             return Future.failedFuture(cause);
           }
           var text = new StringBuilder("# TYPE kintsugi_service_up gauge\n");
-          names.forEach(name -> text.append("kintsugi_service_up{service=\"%s\"} 0\n".formatted(name)));
+          names.forEach(
+              name -> text.append("kintsugi_service_up{service=\"%s\"} 0\n".formatted(name)));
           return Future.succeededFuture(text.toString());
         });
   }

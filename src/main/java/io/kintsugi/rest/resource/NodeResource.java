@@ -50,7 +50,7 @@ public final class NodeResource {
                     .put("threading", verticle.threading())
                     .put("required", verticle.required())
                     .put("state", verticle.state())
-.put("problem", verticle.problem()));
+                    .put("problem", verticle.problem()));
           }
           var ports = new JsonObject(new TreeMap<>(node.ports()));
           return RestResponse.data(

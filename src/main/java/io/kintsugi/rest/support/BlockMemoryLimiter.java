@@ -24,10 +24,6 @@ public final class BlockMemoryLimiter {
 
   private static final long OVERHEAD_BYTES = 64 << 10;
 
-  private static final long MIN_BUDGET_BYTES = 64L << 20;
-  private static final long MAX_BUDGET_BYTES = 512L << 20;
-  private static final int HEAP_DIVISOR = 8;
-
   private final MemoryLimiter limiter;
   private final long budgetBytes;
   private final BiConsumer<RoutingContext, KintsugiException> rejectHandler;
@@ -39,11 +35,6 @@ public final class BlockMemoryLimiter {
     limiter = new MemoryLimiter(env, budgetBytes, 0);
     this.budgetBytes = budgetBytes;
     this.rejectHandler = rejectHandler;
-  }
-
-  public static long defaultBudgetBytes() {
-    return Math.clamp(
-        Runtime.getRuntime().maxMemory() / HEAP_DIVISOR, MIN_BUDGET_BYTES, MAX_BUDGET_BYTES);
   }
 
   /// Passes the request to the next handler once its memory is reserved.

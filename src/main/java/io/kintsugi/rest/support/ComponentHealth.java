@@ -1,6 +1,5 @@
 package io.kintsugi.rest.support;
 
-import java.util.stream.Stream;
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.NodeSnapshot;
 import io.kintsugi.contract.model.RunState;
@@ -14,6 +13,7 @@ import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The health of one node component, as reported by the two health endpoints.
@@ -112,7 +112,8 @@ public record ComponentHealth(
         Stream.concat(
                 failed.stream()
                     .map(service ->
-                        "%s on %s: %s".formatted(service.name(), service.node(), service.problem())),
+                        "%s on %s: %s"
+                            .formatted(service.name(), service.node(), service.problem())),
                 missingNodes.stream().map(node -> "node " + node + " is unreachable"))
             .toList();
     return problems.isEmpty()

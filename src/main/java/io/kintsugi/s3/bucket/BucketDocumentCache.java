@@ -1,13 +1,13 @@
 package io.kintsugi.s3.bucket;
 
-import io.kintsugi.contract.catalog.CatalogAttributeContract.BucketDocumentsChanged;
-import io.kintsugi.contract.model.EmptyResponse;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.BucketDocumentsChanged;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -57,8 +57,7 @@ public final class BucketDocumentCache {
   /// Never fails; see [BucketDocuments#isAvailable].
   public Future<BucketDocuments> get(String bucket) {
     var entry = entries.getIfPresent(bucket);
-    if (entry == null
-        || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
+    if (entry == null || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
       return load(bucket, entry == null ? null : entry.documents().result());
     }
     var documents = entry.documents();

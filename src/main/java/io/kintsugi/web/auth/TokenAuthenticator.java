@@ -1,12 +1,12 @@
 package io.kintsugi.web.auth;
 
-import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
+import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
 import io.kintsugi.contract.access.AccessContract.FindBrowserSession;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.Permission;

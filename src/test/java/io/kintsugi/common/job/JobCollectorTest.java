@@ -38,7 +38,7 @@ class JobCollectorTest {
     var env = VertxEnvironment.of(vertx, JsonObject.of("node", name));
     var verticles =
         Stream.of(services)
-            .map(service -> new VerticleState(service, "", 1, "", false, "deployed"))
+            .map(service -> new VerticleState(service, "", 1, "", false, "deployed", null))
             .toList();
     var info = new NodeInfo(name, "", Instant.EPOCH, true, false, verticles, Map.of());
     env.bus().handle(MemberContract.GET_NODE, _ -> Future.succeededFuture(info));

@@ -1,8 +1,7 @@
 package io.kintsugi.core.bus;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import java.util.concurrent.atomic.AtomicInteger;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -20,6 +19,7 @@ import io.vertx.junit5.VertxExtension;
 import io.vertx.junit5.VertxTestContext;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -61,8 +61,7 @@ class MessageBusTest {
 
     var calls = new AtomicInteger();
     bus.handle(
-        method,
-        _ -> Future.succeededFuture(new EchoResponse("call " + calls.incrementAndGet())));
+        method, _ -> Future.succeededFuture(new EchoResponse("call " + calls.incrementAndGet())));
     var silent = bus.handle(method, _ -> Promise.<EchoResponse>promise().future());
     assertThatThrownBy(() -> bus.request(method, request, 200).await())
         .hasMessageContaining("timed out");

@@ -1,6 +1,5 @@
 package io.kintsugi.rest.events;
 
-import io.kintsugi.web.HttpServerRegistry;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -11,6 +10,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestVerticle;
 import io.kintsugi.testing.InProcessCluster;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.WebSocketClient;
@@ -62,8 +62,7 @@ class ClusterEventsTest {
   private static int deploy(Vertx node) {
     node.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(RestFixture.ANY_PORT))
         .await();
-    return requireNonNull(
-        HttpServerRegistry.of(node).ports().get("rest"));
+    return requireNonNull(HttpServerRegistry.of(node).ports().get("rest"));
   }
 
   /// Returns the list that collects the `reason` of each event.

@@ -1,6 +1,5 @@
 package io.kintsugi.rest.events;
 
-import io.kintsugi.web.HttpServerRegistry;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,6 +25,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.rest.RestVerticle;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -101,8 +101,7 @@ class EventGatewayTest {
         .deployVerticle(
             RestVerticle.class, new DeploymentOptions().setConfig(config).setInstances(instances))
         .await();
-    return requireNonNull(
-        HttpServerRegistry.of(vertx).ports().get("rest"));
+    return requireNonNull(HttpServerRegistry.of(vertx).ports().get("rest"));
   }
 
   private void addToken(String token, Permission permission) {

@@ -325,9 +325,7 @@ class GrpcVerticleTest {
 
   @Test
   void stalledRequestsAreLimitedAndDoNotLockOutOthers() {
-    int port =
-        requireNonNull(
-            HttpServerRegistry.of(vertx).ports().get("grpc"));
+    int port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("grpc"));
     var http =
         vertx.createHttpClient(
             new HttpClientOptions()

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
+import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.MetricValues;
@@ -21,6 +23,7 @@ import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -116,6 +119,33 @@ class SystemResourceTest extends RestFixture {
     assertThat(data.getJsonObject("subsystems").getJsonObject("origins").getString("error_message"))
         .isEqualTo("1 of 2: disk-2 is blank");
     assertThat(client.get("/api/v1/health").status()).isEqualTo(200);
+  }
+
+  @Test
+  void prometheusLearnsThatMetricsFailedToStart() {
+    var metrics = new VerticleState("metrics", "", 1, "", false, "failed", "failed to start");
+    stubs.respondWith(
+        MemberContract.GET_NODE,
+        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, List.of(metrics), Map.of()));
+    stubs.fail(MetricsContract.SCRAPE, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+    assertThat(client.get("/metrics").response().body())
+        .contains("kintsugi_service_up{service=\"metrics\"} 0");
+  }
+
+  @Test
+  void componentWithoutAStatusOfItsOwnDegradesHealthWhenItDoesNotRespond() {
+    Map<RpcMethod<?, ?>, String> messages =
+        Map.of(
+            MemberContract.GET_NODE, "member on node-1: not responding",
+            PolicyContract.GET_POLICIES, "policy on node-1: not responding",
+            OriginFileReadContract.LIST_FILE_ORIGINS, "the state of the file origins is unknown");
+    messages.forEach((call, message) -> {
+      stubs.reset();
+      stubs.fail(call, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+      var health = client.get("/api/v1/health").json();
+      assertThat(health.getString("status")).isEqualTo("degraded");
+      assertThat(health.encode()).contains(message);
+    });
   }
 
   @Test

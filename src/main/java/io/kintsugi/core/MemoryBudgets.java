@@ -1,0 +1,70 @@
+package io.kintsugi.core;
+
+/// Divides the maximum heap among the consumers whose memory grows with the load.
+///
+/// The budgets on the heap can all be exhausted at once and still leave 15 % of it, and 64 MiB of a
+/// heap of 256 MiB or more, for everything else. A new one must be added to [#totalOnHeapBytes].
+public record MemoryBudgets(long heapBytes) {
+  /// The budgets of this JVM.
+  public static final MemoryBudgets PROCESS = new MemoryBudgets(Runtime.getRuntime().maxMemory());
+
+  private static final long MIB = 1 << 20;
+
+  /// Returns whether memory is so scarce that concurrency matters more than CPU time.
+  public boolean isSmallHeap() {
+    return heapBytes <= 512 * MIB;
+  }
+
+  /// Request bodies in the gateways.
+  public long uploadBytes() {
+    return heapBytes / 4;
+  }
+
+  /// Object reads and writes, divided among the instances of the `object` verticle.
+  public long objectTransferBytes() {
+    return heapBytes / 4;
+  }
+
+  public long healBytes() {
+    return heapBytes / (isSmallHeap() ? 16 : 8);
+  }
+
+  /// Unfinished S3 request heads and form fields, divided among the gateway instances.
+  public long requestHeadBytes() {
+    return heapBytes / 16;
+  }
+
+  /// REST block requests, divided among the gateway instances.
+  public long blockRequestBytes() {
+    return Math.min(heapBytes / 16, 512 * MIB);
+  }
+
+  public long idleBlockBufferBytes() {
+    return Math.min(heapBytes / (isSmallHeap() ? 32 : 16), 256 * MIB);
+  }
+
+  /// The default size of the tree metadata cache.
+  public long treeMetadataBytes() {
+    return Math.min(heapBytes / 32, 100_000_000);
+  }
+
+  long totalOnHeapBytes() {
+    return uploadBytes()
+        + objectTransferBytes()
+        + healBytes()
+        + requestHeadBytes()
+        + blockRequestBytes()
+        + idleBlockBufferBytes()
+        + treeMetadataBytes();
+  }
+
+  /// The leased buffers of each off-heap pool.
+  public long offHeapPoolBytes() {
+    return Math.min(heapBytes / 8, 512 * MIB);
+  }
+
+  /// DuckDB's limit.
+  public long offHeapAnalyticsBytes() {
+    return heapBytes / 2;
+  }
+}
