@@ -3,6 +3,7 @@ package io.kintsugi.federation.maintenance;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
@@ -22,7 +23,9 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -32,10 +35,8 @@ import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
 import io.kintsugi.federation.write.WriteIntentClient;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -151,9 +152,7 @@ public final class ReplicaSynchronizer {
 
     private Future<Void> runPass() {
       pass = new ReplicaSyncProgress(tree, env.clock().instant(), job.monitor()::recordProgress);
-      Promise<Void> done = Promise.promise();
-      syncPages(pass, null, done);
-      return done.future().transform(result -> finish(pass, result.cause()));
+      return syncPages(pass).transform(result -> finish(pass, result.cause()));
     }
   }
 
@@ -186,21 +185,14 @@ public final class ReplicaSynchronizer {
     return abortCause == null ? PeriodicJob.outcome(pass.reason) : Future.failedFuture(abortCause);
   }
 
-  private void syncPages(ReplicaSyncProgress pass, @Nullable String after, Promise<Void> done) {
-    syncPage(pass, after)
-        .onSuccess(next -> {
-          if (next.after() == null) {
-            done.complete();
-          } else {
-            syncPages(pass, next.after(), done);
-          }
-        })
-        .onFailure(done::fail);
+  private Future<Void> syncPages(ReplicaSyncProgress pass) {
+    return PagingLoop.forEach(
+        after -> listPage(pass, after),
+        EntryPage::next,
+        page -> SequentialFutures.forEach(page.entries(), entry -> syncEntry(pass, entry)));
   }
 
-  private record PageMarker(@Nullable String after) {}
-
-  private Future<PageMarker> syncPage(ReplicaSyncProgress pass, @Nullable String after) {
+  private Future<EntryPage> listPage(ReplicaSyncProgress pass, @Nullable String after) {
     if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
@@ -220,36 +212,32 @@ public final class ReplicaSynchronizer {
             // Unreadable directories are safe to pass: each key is looked up again before it is
             // copied.
           }
-          return syncEntries(pass, page.entries().iterator()).map(new PageMarker(page.next()));
+          return Future.succeededFuture(page);
         });
   }
 
-  private Future<Void> syncEntries(ReplicaSyncProgress pass, Iterator<Entry> entries) {
-    while (entries.hasNext()) {
-      if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
-        return Future.failedFuture(
-            KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
-      }
-      var entry = entries.next();
-      if (entry.key().endsWith("/")) {
-        continue;
-      }
-      var id = pass.tree.name() + "/" + entry.key();
-      pass.keys++;
-      pass.onProgress.run();
-      if (isInSync(pass.tree, entry)) {
-        backoff.reset(id);
-        continue;
-      }
-      var lastError = backoff.reason(id);
-      if (lastError != null && !backoff.isExpired(id)) {
-        pass.recordFailure(lastError);
-        pass.retryAfter(backoff.remaining(id));
-        continue;
-      }
-      return syncKeyWithBackoff(pass, entry.key(), id).compose(_ -> syncEntries(pass, entries));
+  private Future<?> syncEntry(ReplicaSyncProgress pass, Entry entry) {
+    if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
     }
-    return Future.succeededFuture();
+    if (entry.key().endsWith("/")) {
+      return Future.succeededFuture();
+    }
+    var id = pass.tree.name() + "/" + entry.key();
+    pass.keys++;
+    pass.onProgress.run();
+    if (isInSync(pass.tree, entry)) {
+      backoff.reset(id);
+      return Future.succeededFuture();
+    }
+    var lastError = backoff.reason(id);
+    if (lastError != null && !backoff.isExpired(id)) {
+      pass.recordFailure(lastError);
+      pass.retryAfter(backoff.remaining(id));
+      return Future.succeededFuture();
+    }
+    return syncKeyWithBackoff(pass, entry.key(), id);
   }
 
   /// A key that fails is retried with backoff and does not stop the pass.
@@ -302,10 +290,8 @@ public final class ReplicaSynchronizer {
           var version = versions.getFirst().withObjects(found.objects());
           return resolveSha256(pass, primary)
               .compose(sha256 -> pinEtag(pass.tree, key, version, sha256).map(sha256))
-              .compose(sha256 ->
-                  syncSources(
-                      new KeySync(pass, key, primary, sha256, found.replicas()),
-                      pass.tree.sources().iterator()));
+              .compose(
+                  sha256 -> syncSources(new KeySync(pass, key, primary, sha256, found.replicas())));
         });
   }
 
@@ -350,11 +336,12 @@ public final class ReplicaSynchronizer {
             });
   }
 
-  private Future<Void> syncSources(KeySync sync, Iterator<Source> sources) {
-    if (!sources.hasNext()) {
-      return Future.succeededFuture();
-    }
-    var source = sources.next();
+  private Future<Void> syncSources(KeySync sync) {
+    return SequentialFutures.forEach(
+        sync.pass().tree.sources(), source -> trySyncSource(sync, source));
+  }
+
+  private Future<?> trySyncSource(KeySync sync, Source source) {
     return syncSource(
             sync,
             source,
@@ -366,8 +353,7 @@ public final class ReplicaSynchronizer {
                       .formatted(
                           sync.key(), source.originId(), KintsugiException.from(cause).text()));
           return Future.succeededFuture();
-        })
-        .compose(_ -> syncSources(sync, sources));
+        });
   }
 
   private Future<Void> syncSource(KeySync sync, Source source, SyncAction action) {

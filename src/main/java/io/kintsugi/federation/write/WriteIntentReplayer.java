@@ -20,6 +20,7 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -127,7 +128,8 @@ public final class WriteIntentReplayer {
         .compose(claimed ->
             claimed.intents().isEmpty()
                 ? Future.succeededFuture()
-                : replayEach(claimed.intents().iterator()).compose(_ -> replayBatches()));
+                : SequentialFutures.forEach(claimed.intents(), this::tryReplay)
+                    .compose(_ -> replayBatches()));
   }
 
   /// Makes intents left open by an earlier process claimable. Repeated whenever an origin recovers,
@@ -146,11 +148,7 @@ public final class WriteIntentReplayer {
         .mapEmpty();
   }
 
-  private Future<Void> replayEach(Iterator<WriteIntent> claimed) {
-    if (!claimed.hasNext()) {
-      return Future.succeededFuture();
-    }
-    var intent = claimed.next();
+  private Future<Void> tryReplay(WriteIntent intent) {
     failures.remove(intent.id());
     job.monitor().recordProgress();
     return registry
@@ -170,8 +168,7 @@ public final class WriteIntentReplayer {
               intent.key(),
               KintsugiException.from(cause).text());
           return Future.succeededFuture();
-        })
-        .compose(_ -> replayEach(claimed));
+        });
   }
 
   private Future<Void> replay(Tree tree, FileLocator.ReplicaSet replicaSet, WriteIntent claimed) {
