@@ -542,4 +542,12 @@ class KintsugiCliTest {
     assertThat(run("restore", "/no/such").err())
         .isEqualToIgnoringNewLines("kintsugi: cannot read /no/such: no such file or directory");
   }
+
+  @Test
+  void originWithoutCapacityLimitDoesNotLookFull() throws Exception {
+    assertThat(runWithData("{\"capacity\": 0}", "origins", "show", "a").out())
+        .doesNotContain("capacity");
+    assertThat(runWithData("{\"capacity\": 5000}", "origins", "show", "a").out())
+        .contains("5.0 kB");
+  }
 }

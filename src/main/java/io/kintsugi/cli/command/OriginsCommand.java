@@ -13,6 +13,7 @@ import io.kintsugi.cli.output.UnitFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -45,8 +46,14 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an origin's settings and state.")
   int show(@Parameters(paramLabel = "ORIGIN") String id) {
-    return printFields(
-        api().get(originPath(id)), "origin_type", "healthy", "avg_latency_ms", "settings.path");
+    var data = api().get(originPath(id));
+    var omitted =
+        new ArrayList<>(List.of("origin_type", "healthy", "avg_latency_ms", "settings.path"));
+    if (data.path("capacity").asLong() == 0) {
+      // Zero means that no limit is configured.
+      omitted.add("capacity");
+    }
+    return printFields(data, omitted.toArray(String[]::new));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
