@@ -104,7 +104,9 @@ public final class RuleEvaluationBenchmark {
           }
           return Future.succeededFuture(
               new AggregatedSeries(
-                  request.selectors().stream().map(store::aggregate).toList(), Map.of()));
+                  request.selectors().stream().map(store::aggregate).toList(),
+                  Map.of(),
+                  List.of()));
         });
     return bus;
   }

@@ -12,8 +12,10 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +39,7 @@ final class MetricsObserver {
   Future<Observations> query(List<AlertRule> rules) {
     var values = new HashMap<SeriesSelector, List<SeriesValue>>();
     var resources = new HashMap<String, List<String>>();
+    var userMetrics = new HashSet<String>();
     var selectors = rules.stream().map(AlertRule::selector).distinct().toList();
     return SequentialFutures.forEach(
             SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
@@ -48,11 +51,12 @@ final class MetricsObserver {
                         TIMEOUT_MILLIS)
                     .onSuccess(response -> {
                       resources.putAll(response.resources());
+                      userMetrics.addAll(response.userMetrics());
                       for (int i = 0; i < batch.size(); i++) {
                         values.put(batch.get(i), response.values().get(i));
                       }
                     }))
-        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources)));
+        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources, userMetrics)));
   }
 
   /// Like [#query], but after a failure observes only the services that are down: `metrics`, which
@@ -82,7 +86,7 @@ final class MetricsObserver {
         values.put(selector, matching);
       }
     }
-    return addDatabaseUp(selectors, new Observations(values, Map.of()));
+    return addDatabaseUp(selectors, new Observations(values, Map.of(), Set.of()));
   }
 
   /// The rules were just read from the database, so it is up.

@@ -163,13 +163,17 @@ public final class MetricsContract {
   /// The result of [#AGGREGATE_SERIES]. Series without a current value are omitted.
   ///
   /// @param values one list per selector, in the order of the request
-  /// @param resources for the labels `origin` and `node`, all values that exist. This tells a
+  /// @param resources for labels such as `origin` and `node`, all values that exist. This tells a
   ///   removed resource from missing data. A label is omitted while its source is unavailable
+  /// @param userMetrics the requested metrics that are not built in. Their labels name no resources
   public record AggregatedSeries(
-      List<List<SeriesValue>> values, Map<String, List<String>> resources) {
+      List<List<SeriesValue>> values,
+      Map<String, List<String>> resources,
+      List<String> userMetrics) {
     public AggregatedSeries {
       values = List.copyOf(values);
       resources = Map.copyOf(resources);
+      userMetrics = List.copyOf(userMetrics);
     }
   }
 

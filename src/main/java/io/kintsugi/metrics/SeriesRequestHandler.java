@@ -48,7 +48,13 @@ final class SeriesRequestHandler {
             Future.all(request.selectors().stream().map(this::aggregate).toList())
                 .map(values ->
                     new AggregatedSeries(
-                        values.<List<SeriesValue>>list(), conditions.resources())));
+                        values.<List<SeriesValue>>list(),
+                        conditions.resources(),
+                        request.selectors().stream()
+                            .map(SeriesSelector::metric)
+                            .distinct()
+                            .filter(metric -> !isBuiltIn(metric))
+                            .toList())));
   }
 
   private Future<SeriesList> query(QuerySeries query) {

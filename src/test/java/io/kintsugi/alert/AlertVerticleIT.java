@@ -131,7 +131,8 @@ class AlertVerticleIT {
             request.selectors().stream()
                 .map(selector -> series.getOrDefault(selector.metric(), List.of()))
                 .toList(),
-            Map.of()));
+            Map.of(),
+            List.of()));
   }
 
   private String deploy(String node) {

@@ -124,7 +124,9 @@ public final class RuleEngine {
 
   private Optional<Alert> advance(AlertRule rule, Alert alert, @Nullable SeriesValue series) {
     if (series == null) {
-      return observations.isRemoved(alert.labels()) ? end(alert, now) : withoutData(rule, alert);
+      return observations.isRemoved(rule.selector().metric(), alert.labels())
+          ? end(alert, now)
+          : withoutData(rule, alert);
     }
     double margin = alert.state() == AlertState.FIRING ? rule.hysteresis() : 0;
     return switch (judge(rule, series, margin)) {

@@ -12,8 +12,10 @@ import io.kintsugi.contract.alert.AlertState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
@@ -25,6 +27,7 @@ class RuleEngineTest {
   private final List<AlertRule> rules = new ArrayList<>(BuiltInRules.load());
   private final Map<String, Map<Map<String, String>, SeriesValue>> series = new HashMap<>();
   private final Map<String, List<String>> resources = new HashMap<>();
+  private final Set<String> userMetrics = new HashSet<>();
   private final List<Silence> silences = new ArrayList<>();
 
   /// Every firing and resolution so far.
@@ -52,7 +55,11 @@ class RuleEngineTest {
               List.copyOf(series.getOrDefault(rule.selector().metric(), Map.of()).values())));
       var next =
           new RuleEngine(
-                  rules, new Observations(values, resources), silences, now, () -> "a" + nextId++)
+                  rules,
+                  new Observations(values, resources, userMetrics),
+                  silences,
+                  now,
+                  () -> "a" + nextId++)
               .evaluate(active);
       next.stream()
           .filter(alert -> now.equals(alert.firedAt()) || now.equals(alert.resolvedAt()))
@@ -172,6 +179,17 @@ class RuleEngineTest {
     resources.put("origin", List.of("disk-2"));
     run(30);
     assertThat(history).endsWith("resolved: Origin disk-1 is down");
+  }
+
+  @Test
+  void missingUserMetricIsNotTakenForRemovedResource() {
+    userMetrics.add("origin_up");
+    set("origin_up", DISK_1, 0);
+    run(60);
+    series.clear();
+    resources.put("origin", List.of("disk-2"));
+    run(600);
+    assertThat(active).singleElement().matches(Alert::noData);
   }
 
   @Test
