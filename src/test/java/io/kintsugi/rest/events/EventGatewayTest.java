@@ -18,6 +18,7 @@ import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -82,6 +83,8 @@ class EventGatewayTest {
 
   @BeforeAll
   void deploy() {
+    bus.handle(
+        AccessContract.COUNT_TOKEN_REQUEST, _ -> Future.succeededFuture(new EmptyResponse()));
     bus.handle(
         AccessContract.FIND_TOKEN,
         request -> {
