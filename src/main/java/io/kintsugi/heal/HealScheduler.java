@@ -291,7 +291,7 @@ final class HealScheduler {
     var mapping = policy.priorityMapping();
     var request =
         new RemapPriorities(
-            mapping.getOrDefault("critical_buckets", Priority.CRITICAL),
+            mapping.getOrDefault("critical_buckets", Priority.EMERGENCY),
             mapping.getOrDefault("important_buckets", Priority.HIGH),
             mapping.getOrDefault("standard_buckets", Priority.NORMAL));
     env.bus()
