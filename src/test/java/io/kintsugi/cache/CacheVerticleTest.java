@@ -242,7 +242,7 @@ class CacheVerticleTest {
   void doesNotReplaceEntryWhileDeletingIt() throws Exception {
     store(1, content(1, 1000));
     Files.write(file(1), content(2, 1000));
-    var diskExecutor = vertx.createSharedWorkerExecutor("cache-" + deployment, 2);
+    var diskExecutor = vertx.createSharedWorkerExecutor("cache", 2);
     var beforeReading = blockExecutor(diskExecutor);
     Promise<CopyOpened> opened = Promise.promise();
     caller.runOnContext(() -> {

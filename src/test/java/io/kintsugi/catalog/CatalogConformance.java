@@ -274,7 +274,7 @@ abstract class CatalogConformance {
     long seq = call(GET_JOURNAL_STATE, new GetJournalState()).seq();
     assertThat(call(READ_CHANGES, new ReadChanges(seq, 1, 1000)).changes()).isEmpty();
     try {
-      assertFails(READ_CHANGES, new ReadChanges(seq + 1, 1, 1000), "UNAVAILABLE behind");
+      assertFails(READ_CHANGES, new ReadChanges(seq + 1, 1, 1000), "UNAVAILABLE catalog-behind");
     } finally {
       call(SET_FENCE, unfence);
     }

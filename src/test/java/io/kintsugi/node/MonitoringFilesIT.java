@@ -166,7 +166,9 @@ class MonitoringFilesIT {
         .atMost(TIMEOUT)
         .untilAsserted(() -> {
           var samples = scrape().lines().toList();
-          expressions.forEach(expression -> assertExported(expression, samples));
+          expressions.stream()
+              .flatMap(expression -> Stream.of(expression.split("\\bunless\\b", -1)))
+              .forEach(operand -> assertExported(operand, samples));
         });
   }
 

@@ -79,7 +79,7 @@ class PolicyResourceTest extends RestFixture {
     var outages = client.get("/api/v1/outages").data();
     assertThat(outages.getString("blocked_by")).isEqualTo("NO_SPARE_DOMAIN");
     assertThat(outages.getJsonArray("origins").getJsonObject(0).getString("state"))
-        .isEqualTo("absent");
+        .isEqualTo("out");
     assertThat(client.call("POST", "/api/v1/origins/disk-2/mark-lost", "").status()).isEqualTo(200);
     assertThat(stubs.lastRequest(OutageContract.SET_LOST))
         .isEqualTo(new OutageContract.SetLost("disk-2", true));

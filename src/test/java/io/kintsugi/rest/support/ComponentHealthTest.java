@@ -30,7 +30,7 @@ class ComponentHealthTest {
   @DisplayName("B4: an unhealthy file origin degrades the component")
   void unhealthyFileOriginDegradesHealth() {
     var healthy = shards(HealthStatus.HEALTHY);
-    assertThat(healthy.withFileOrigins(null)).isEqualTo(healthy);
+    assertThat(healthy.withFileOrigins(null).errorMessage()).contains("unknown");
     assertThat(healthy.withFileOrigins(new Origins(List.of()))).isEqualTo(healthy);
     assertThat(healthy.withFileOrigins(new Origins(List.of(origin("nas", HealthStatus.HEALTHY)))))
         .isEqualTo(healthy);
