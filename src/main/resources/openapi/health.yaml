@@ -85,6 +85,7 @@ components:
         uptime_seconds: {type: [integer, "null"]}
         subsystems:
           type: object
+          description: Omits metrics and trees if no node is configured to run their service
           properties:
             scanner: {$ref: "#/components/schemas/Subsystem"}
             heal: {$ref: "#/components/schemas/Subsystem"}
@@ -95,8 +96,7 @@ components:
             journal: {$ref: "#/components/schemas/Subsystem"}
             trees: {$ref: "#/components/schemas/Subsystem"}
             services: {$ref: "#/components/schemas/Subsystem"}
-          required:
-            [scanner, heal, gc, metrics, catalog, origins, journal, trees, services]
+          required: [scanner, heal, gc, catalog, origins, journal, services]
           additionalProperties: false
       required: [status, version, uptime_seconds, subsystems]
       additionalProperties: false

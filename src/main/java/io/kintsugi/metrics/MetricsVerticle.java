@@ -68,14 +68,16 @@ public final class MetricsVerticle extends VerticleBase {
         .start();
     env.every(
         historyInterval.multipliedBy(5), new FillForecast(env, prometheus.registry())::refresh);
+    var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
     var queries =
         new SystemQueryHandler(
-            query -> stored.query(query, collector.sample(), history), userMetrics);
+            query -> stored.query(query, collector.sample(), history),
+            userMetrics,
+            series::builtInNames);
     bus.handle(MetricsContract.QUERY_METRICS, queries::query);
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
     conditions.start();
-    var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
     series.register();
     env.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
     var directory = config().getString("catalogDirectory");

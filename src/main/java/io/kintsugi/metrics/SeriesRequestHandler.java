@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,7 +81,13 @@ final class SeriesRequestHandler {
   }
 
   private boolean isBuiltIn(String name) {
-    return names(Set.of()).names().contains(HistoryRecorder.withoutPrefix(name));
+    return builtInNames().test(name);
+  }
+
+  /// Matches the names that the node's own metrics have at this moment.
+  Predicate<String> builtInNames() {
+    var names = Set.copyOf(names(Set.of()).names());
+    return name -> names.contains(HistoryRecorder.withoutPrefix(name));
   }
 
   void record(List<MetricSample> samples) {

@@ -13,14 +13,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /// Answers `GET /metrics/system` with the built-in metrics, followed by those that users store.
 final class SystemQueryHandler {
   private final Function<QueryMetrics, Future<MetricValues>> builtIn;
   private final UserMetrics userMetrics;
+  private final Supplier<Predicate<String>> takenNames;
 
+  /// @param takenNames matches the built-in names of the series history, such as condition gauges
   SystemQueryHandler(
-      Function<QueryMetrics, Future<MetricValues>> builtIn, UserMetrics userMetrics) {
+      Function<QueryMetrics, Future<MetricValues>> builtIn,
+      UserMetrics userMetrics,
+      Supplier<Predicate<String>> takenNames) {
+    this.takenNames = takenNames;
     this.builtIn = builtIn;
     this.userMetrics = userMetrics;
   }
@@ -73,11 +80,13 @@ final class SystemQueryHandler {
         });
   }
 
-  private static List<MetricValue> toValues(LatestSamples latest) {
+  private List<MetricValue> toValues(LatestSamples latest) {
+    var isTaken = takenNames.get();
     var values = new ArrayList<MetricValue>();
     for (var sample : latest.samples()) {
       var key = sample.key();
-      boolean taken = isBuiltIn(key) || key.equals(LatestSamples.OMITTED_METRIC);
+      boolean taken =
+          isBuiltIn(key) || isTaken.test(key) || key.equals(LatestSamples.OMITTED_METRIC);
       values.add(
           new MetricValue(
               taken ? UserMetrics.QUALIFIER + key : key, sample.value(), "", sample.tags()));

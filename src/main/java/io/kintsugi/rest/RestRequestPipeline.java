@@ -65,6 +65,9 @@ final class RestRequestPipeline {
       ErrorResponse.of(
           BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
 
+  private static final ErrorResponse INCOMPLETE_BODY =
+      ErrorResponse.of(BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The body is incomplete");
+
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
   private final StalledRequestLimiter fileTransfers =
@@ -302,7 +305,11 @@ final class RestRequestPipeline {
       default -> {
         var cause = context.failure();
         var thrown = cause == null ? new IllegalStateException("router") : cause;
-        fail(context, mapAndLogFailure(context, Map.of(), thrown));
+        if (!context.request().isEnded() && isClientDisconnect(thrown)) {
+          failAndClose(context, INCOMPLETE_BODY);
+        } else {
+          fail(context, mapAndLogFailure(context, Map.of(), thrown));
+        }
       }
     }
   }

@@ -21,6 +21,7 @@ import io.kintsugi.contract.retention.RetentionContract.SweepState;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -62,6 +63,7 @@ final class RetentionSweep {
   private SweepState state = SweepState.RUNNING;
   private @Nullable Instant ended;
   private @Nullable String error;
+  private @Nullable FailureReason errorReason;
   private int bucketsDone;
   private int bucketsTotal;
   private long examined;
@@ -89,7 +91,7 @@ final class RetentionSweep {
           finish();
           return state == SweepState.CANCELLED
               ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "Sweep cancelled"))
-              : PeriodicJob.outcome(error);
+              : PeriodicJob.outcome(error, errorReason);
         });
   }
 
@@ -264,6 +266,7 @@ final class RetentionSweep {
     var text = KintsugiException.from(cause).text();
     if (error == null && isRunning()) {
       error = subject + ": " + text;
+      errorReason = KintsugiException.from(cause).reason();
       LOG.warn("Retention step failed subject=\"{}\" error=\"{}\"", subject, text);
     }
     return Future.succeededFuture();

@@ -4,8 +4,10 @@ import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -44,7 +46,7 @@ final class ScanDeviceChecker {
     running = true;
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(origins -> Future.all(origins.byId().keySet().stream().map(this::check).toList()))
+        .compose(origins -> Future.all(origins.byId().values().stream().map(this::check).toList()))
         .map(all -> all.<DeviceCheck>list())
         .andThen(result -> {
           running = false;
@@ -53,7 +55,11 @@ final class ScanDeviceChecker {
         });
   }
 
-  private Future<DeviceCheck> check(String originId) {
+  private Future<DeviceCheck> check(OriginState origin) {
+    var originId = origin.id();
+    if (origin.flags().contains(OriginState.DISABLED)) {
+      return Future.succeededFuture(unknown(originId, "the origin is disabled"));
+    }
     var result = Promise.<DeviceCheck>promise();
     var timer =
         env.after(
@@ -69,6 +75,6 @@ final class ScanDeviceChecker {
   }
 
   private DeviceCheck unknown(String originId, String reason) {
-    return DeviceCheck.unknown(originId, reason, env.clock().instant());
+    return DeviceCheck.unknown(originId, RpcMethod.redactAddresses(reason), env.clock().instant());
   }
 }

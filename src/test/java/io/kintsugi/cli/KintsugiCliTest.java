@@ -550,4 +550,35 @@ class KintsugiCliTest {
     assertThat(runWithData("{\"capacity\": 5000}", "origins", "show", "a").out())
         .contains("5.0 kB");
   }
+
+  @Test
+  void healStatusShowsWhyItFailed() throws Exception {
+    var heal = "{\"heal_request_id\":\"heal-1\",\"status\":\"Failed\",\"reason\":%s}";
+    assertThat(
+            runWithData(heal.formatted("\"no space\""), "heal", "status", "heal-1").out().lines())
+        .containsExactly("heal-1 Failed", "  no space");
+    assertThat(runWithData(heal.formatted("null"), "heal", "status", "heal-1").out().lines())
+        .containsExactly("heal-1 Failed");
+  }
+
+  @Test
+  void rebuildDescribesTheCatalogInPlainWords() throws Exception {
+    var view =
+        """
+        {"state": "ready", "rebuild": {"phase": "done", "ended": "now", "counts":
+          {"locations": 8, "open_uploads": 1, "segments": 4, "versions": 3, "buckets": 2}}}
+        """;
+    assertThat(runWithData(view, "rebuild-catalog").out())
+        .containsPattern("Buckets +2\\s+Object versions +3\\s+Unfinished uploads +1")
+        .doesNotContain("locations", "segments", "open_uploads");
+  }
+
+  @Test
+  void tasksTellsAnUnknownTaskFromOneThatCannotBeCancelled() throws Exception {
+    var tasks = "{\"tasks\":[{\"id\":\"gc\"}]}";
+    var unknown = runWithData(tasks, "tasks", "cancel", "nope");
+    assertThat(unknown.code()).isNotZero();
+    assertThat(unknown.err()).contains("Task nope does not exist");
+    assertThat(runWithData(tasks, "tasks", "cancel", "gc").err()).contains("Cannot cancel task gc");
+  }
 }

@@ -30,6 +30,7 @@ import io.kintsugi.contract.ScanContract.Progress;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStatus;
+import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -689,5 +690,26 @@ class MetricsVerticleTest {
 
   private SubsystemStatus status() {
     return bus.request(MetricsContract.STATUS, new SubsystemStatus.GetStatus()).await();
+  }
+
+  @Test
+  void userMetricNamedLikeAConditionGaugeIsQualified() {
+    var samples =
+        Stream.of("objects", "service_up", "job_failing", "bucket_quota_used_ratio", "room")
+            .map(key -> new AnalyticsContract.Sample(key, 7, 0, Map.of()))
+            .toList();
+    bus.handle(
+        AnalyticsContract.GET_LATEST_SAMPLES,
+        _ -> Future.succeededFuture(new AnalyticsContract.LatestSamples(samples, 0, false)));
+    deploy();
+    var all = bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1_000, List.of()));
+    assertThat(all.await().metrics())
+        .map(metric -> metric.name())
+        .endsWith(
+            "user:objects",
+            "user:service_up",
+            "user:job_failing",
+            "user:bucket_quota_used_ratio",
+            "room");
   }
 }

@@ -63,7 +63,9 @@ class CatalogRecoveryIT {
 
       assertFenced(node, "lost");
       var dryRun = rebuild(node, "--dry-run");
-      assertThat(dryRun.output()).contains("Nothing was changed", "open_uploads   1");
+      assertThat(dryRun.output())
+          .contains("Nothing was changed")
+          .containsPattern("Unfinished uploads +1\\b");
       assertFenced(node, "lost");
 
       var result = rebuild(node);

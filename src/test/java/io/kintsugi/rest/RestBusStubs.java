@@ -656,7 +656,7 @@ public final class RestBusStubs {
                 null));
   }
 
-  private static OriginHealth health(@Nullable Instant forcedUntil) {
+  public static OriginHealth health(@Nullable Instant forcedUntil) {
     return new OriginHealth(
         "disk-1",
         forcedUntil == null ? HealthStatus.DEGRADED : HealthStatus.HEALTHY,

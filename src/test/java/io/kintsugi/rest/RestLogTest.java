@@ -1,5 +1,6 @@
 package io.kintsugi.rest;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.HealContract;
@@ -9,10 +10,13 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
 import io.vertx.ext.web.RoutingContext;
+import java.net.InetAddress;
+import java.net.Socket;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the logging of failed REST requests (F10).
 class RestLogTest extends RestFixture {
@@ -60,6 +64,26 @@ class RestLogTest extends RestFixture {
     }
     try (var log = LogCapture.of(RoutingContext.class)) {
       assertThat(raw("GET /api/v1/trees/photos/files?prefix=%", "localhost", "")).contains(" 400 ");
+      assertThat(log.all()).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void disconnectDuringTheBodyIsNotLogged(boolean reset) throws Exception {
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      try (var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port)) {
+        var head =
+            "PUT /api/v1/buckets/photos HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n"
+                + "Content-Type: application/json\r\nExpect: 100-continue\r\n\r\n{";
+        socket.getOutputStream().write(head.getBytes(UTF_8));
+        assertThat(new String(socket.getInputStream().readNBytes(12), UTF_8)).endsWith(" 100");
+        socket.getInputStream().readNBytes(" Continue\r\n\r\n".length());
+        socket.setSoLinger(reset, 0);
+      }
+      // The server's event loop sees the disconnect before these requests end.
+      client.get("/livez");
+      client.get("/livez");
       assertThat(log.all()).isEmpty();
     }
   }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
 import io.kintsugi.contract.retention.RetentionContract.SweepState;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -60,6 +61,9 @@ class RetentionVerticleTest {
           pages.add(page);
           if (page.bucket().equals("first")) {
             buckets = List.of("first", "added");
+          }
+          if (page.bucket().equals("fenced")) {
+            throw KintsugiException.of(FailureCode.UNAVAILABLE, "fenced", FailureReason.CATALOG);
           }
           if (page.bucket().equals("broken")) {
             throw KintsugiException.of(FailureCode.UNAVAILABLE, "database is down");
@@ -105,6 +109,16 @@ class RetentionVerticleTest {
         .extracting(ExpirePage::bucket)
         .containsExactly("broken", "good", "good", "good");
     assertThat(pages).extracting(ExpirePage::epoch).containsOnly(FakeLeases.EPOCH);
+  }
+
+  @Test
+  void jobWaitsWhileTheCatalogIsFenced() {
+    buckets = List.of("fenced");
+    deploy();
+
+    await().until(() -> call(RetentionContract.GET_SWEEP), sweep -> sweep.ended() != null);
+
+    assertThat(job().state()).isEqualTo(TaskState.WAITING);
   }
 
   @Test

@@ -324,6 +324,19 @@ class ScanSimulationTest {
   }
 
   @Test
+  void deviceReportNamesDisabledOriginAndNoBusAddress() throws Exception {
+    storePartitions(1);
+    readsPerUnit = _ -> 1;
+    services.origins.disk("disk-c").disabled = true;
+    var id = startScan();
+    simulation.advance(Duration.ofSeconds(11));
+    assertThat(status(id).devices())
+        .map(check -> check.originId() + ": " + check.reason())
+        .contains("disk-c: the origin is disabled")
+        .noneMatch(line -> line.contains(".call."));
+  }
+
+  @Test
   void longScanChecksDevicesAgainBeforeItEnds() throws Exception {
     storePartitions(1);
     readsPerUnit = _ -> 12;

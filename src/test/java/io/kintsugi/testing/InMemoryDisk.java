@@ -54,6 +54,7 @@ public final class InMemoryDisk {
 
   public volatile boolean draining;
   public volatile boolean deviceFailing;
+  public volatile boolean disabled;
 
   /// Fails shard reads, while verification still succeeds.
   public volatile boolean unreadable;
@@ -100,6 +101,9 @@ public final class InMemoryDisk {
     var flags = new ArrayList<String>();
     if (draining) {
       flags.add(OriginState.DRAINING);
+    }
+    if (disabled) {
+      flags.add(OriginState.DISABLED);
     }
     if (deviceFailing) {
       flags.add(OriginState.DEVICE_FAILING);

@@ -113,6 +113,9 @@ public final class HealCommand extends Subcommand {
 
   private static void print(PrintStream out, JsonNode heal) {
     out.printf("%s %s%n", heal.path("heal_request_id").asText(), heal.path("status").asText());
+    if (heal.hasNonNull("reason")) {
+      out.println("  " + heal.path("reason").asText());
+    }
     var result = heal.path("result");
     if (!result.isObject()) {
       return;

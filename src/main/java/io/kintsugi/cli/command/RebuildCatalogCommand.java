@@ -5,6 +5,8 @@ import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import java.io.PrintStream;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -20,6 +22,17 @@ import picocli.CommandLine.Option;
     })
 public final class RebuildCatalogCommand extends Subcommand implements Callable<Integer> {
   private static final long POLL_MILLIS = 300;
+
+  /// The counts that mean something to a user, with their labels.
+  private static final List<Map.Entry<String, String>> CONTENTS =
+      List.of(
+          Map.entry("buckets", "Buckets"),
+          Map.entry("objects", "Objects"),
+          Map.entry("versions", "Object versions"),
+          Map.entry("open_uploads", "Unfinished uploads"),
+          Map.entry("origins", "Origins"),
+          Map.entry("policies", "Policies"),
+          Map.entry("changes", "Journaled changes"));
 
   @Option(names = "--dry-run", description = "Only shows what would be restored.")
   private boolean dryRun;
@@ -64,10 +77,12 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
         !done
             ? "FAILED: " + rebuild.path("error").asText()
             : wasDryRun ? "Nothing was changed. A rebuild would restore:" : "Catalog restored:");
-    rebuild
-        .path("counts")
-        .properties()
-        .forEach(count -> out.printf("  %-14s %s%n", count.getKey(), count.getValue().asText()));
+    for (var content : CONTENTS) {
+      var count = rebuild.path("counts").path(content.getKey());
+      if (count.isNumber()) {
+        out.printf("  %-18s %s%n", content.getValue(), count.asText());
+      }
+    }
     long first = rebuild.path("from_seq").asLong() + 1;
     long last = rebuild.path("to_seq").asLong();
     out.printf(

@@ -139,6 +139,9 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
       data = api().post("/api/v1/pool/rebalance", body);
     } else if (cancel && id.equals("retention")) {
       data = api().delete(SWEEP);
+    } else if (!isListed(id)) {
+      throw new CliException(
+          "NOT_FOUND", "Task " + id + " does not exist. 'kintsugi tasks --all' lists the tasks.");
     } else {
       throw new CliException(
           "INVALID_REQUEST",
@@ -151,6 +154,10 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     }
     return printMessage(
         data, id + " " + data.path(data.has("status") ? "status" : "state").asText());
+  }
+
+  private boolean isListed(String id) {
+    return api().get("/api/v1/tasks").path("tasks").findValuesAsText("id").contains(id);
   }
 
   private static String drainPath(String originId) {

@@ -145,8 +145,13 @@ public final class JobCollector {
         new JobReport(unknown(kind, subject, cause).withNode(onNode ? subject : null), List.of()));
   }
 
-  /// Returns the summary of work whose state could not be obtained.
+  /// Returns the summary of work whose state could not be obtained. It is waiting if the fence of
+  /// the catalog was the obstacle.
   public static TaskSummary unknown(TaskKind kind, @Nullable String subject, Throwable cause) {
+    var reasonToWait = JobMonitor.reasonToWait(cause);
+    if (reasonToWait != null) {
+      return TaskSummary.of(kind, subject, TaskState.WAITING, reasonToWait);
+    }
     var reason = "no response: " + KintsugiException.from(cause).text();
     return TaskSummary.of(kind, subject, TaskState.UNKNOWN, reason);
   }

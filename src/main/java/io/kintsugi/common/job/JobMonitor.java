@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -92,18 +93,29 @@ public final class JobMonitor {
     lastProgressNanos = env.nanos();
   }
 
-  /// Ends the run. One that was deferred or failed with CANCELLED is neither a success nor a
-  /// failure.
+  /// Ends the run. One that was deferred, met the catalog fence or failed with CANCELLED is neither
+  /// a success nor a failure.
   ///
   /// @param cause null if the run succeeded
   public void recordEnd(@Nullable Throwable cause) {
     running = false;
-    deferralReason = cause instanceof Deferral ? cause.getMessage() : null;
+    deferralReason = cause == null ? null : reasonToWait(cause);
     if (cause == null) {
       recordSuccess();
     } else if (deferralReason == null && !KintsugiException.from(cause).is(FailureCode.CANCELLED)) {
       recordFailure(KintsugiException.from(cause));
     }
+  }
+
+  /// Returns why the work has to wait, or null if the cause is a failure. A fenced catalog has an
+  /// alert of its own.
+  static @Nullable String reasonToWait(Throwable cause) {
+    if (cause instanceof Deferral) {
+      return cause.getMessage();
+    }
+    var failure = KintsugiException.from(cause);
+    boolean fenced = failure.is(FailureReason.CATALOG) || failure.is(FailureReason.CATALOG_BEHIND);
+    return fenced && failure.is(FailureCode.UNAVAILABLE) ? failure.text() : null;
   }
 
   private void recordSuccess() {

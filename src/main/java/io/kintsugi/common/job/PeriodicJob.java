@@ -4,6 +4,7 @@ import io.kintsugi.contract.JobContract.JobReport;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -67,9 +68,14 @@ public final class PeriodicJob {
 
   /// Returns a failure with the given text, or success if it is null.
   public static Future<Void> outcome(@Nullable String error) {
+    return outcome(error, null);
+  }
+
+  /// Like [#outcome(String)], but keeps the reason, by which a fenced catalog is recognized.
+  public static Future<Void> outcome(@Nullable String error, @Nullable FailureReason reason) {
     return error == null
         ? Future.succeededFuture()
-        : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, error));
+        : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, error, reason));
   }
 
   /// Runs at a fixed rate. A run that falls due during another is skipped.

@@ -1,5 +1,6 @@
 package io.kintsugi.core.bus;
 
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// A typed request/response address on the [MessageBus]. Each request goes to one handler, except
@@ -16,6 +17,9 @@ public record RpcMethod<Q extends Record, A extends Record>(
     Scope scope,
     @Nullable String node) {
   public static final long DEFAULT_TIMEOUT_MILLIS = 30_000;
+
+  private static final Pattern ADDRESS =
+      Pattern.compile("\\b\\w+\\.call\\.[a-z-]+\\.v\\d+(@[\\w./-]+)?");
 
   /// Determines which node of a cluster handles a request.
   public enum Scope {
@@ -37,6 +41,11 @@ public record RpcMethod<Q extends Record, A extends Record>(
   public RpcMethod(
       String address, Class<Q> requestType, Class<A> responseType, long timeoutMillis) {
     this(address, requestType, responseType, timeoutMillis, Scope.LOCAL_FIRST, null);
+  }
+
+  /// Removes bus addresses from a text for users, which may quote the failures that caused it.
+  public static String redactAddresses(String text) {
+    return ADDRESS.matcher(text).replaceAll("an internal service (see /status/health)");
   }
 
   /// Returns this method addressed to a specific target, such as an origin. Only the node that owns

@@ -27,7 +27,7 @@ final class DeviceAssessment {
     // After a failed probe, the ownership still holds the values of an earlier one.
     if (probe == null
         || result.inconclusiveReason() != null
-        || result.markerState() == MarkerState.UNREADABLE
+        || (result.markerState() == MarkerState.UNREADABLE && result.markerProblem() == null)
         || (result.isOwned() && result.reason() != null)) {
       var reason =
           result.inconclusiveReason() == null ? result.reason() : result.inconclusiveReason();

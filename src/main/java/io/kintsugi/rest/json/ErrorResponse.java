@@ -2,13 +2,13 @@ package io.kintsugi.rest.json;
 
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 
 /// A REST error response. It never exposes stack traces, bus addresses or the messages of
 /// unexpected exceptions.
@@ -18,8 +18,6 @@ public record ErrorResponse(
     String message,
     JsonObject details,
     Map<String, String> headers) {
-  private static final Pattern BUS_ADDRESS =
-      Pattern.compile("\\b\\w+\\.call\\.[a-z-]+\\.v\\d+(@[\\w.-]+)?");
   private static final int PRECONDITION_FAILED = 412;
   private static final int RAFT_RETRY_SECONDS = 5;
   private static final Map<String, String> RETRY_SOON = Map.of("Retry-After", "1");
@@ -110,13 +108,14 @@ public record ErrorResponse(
 
   private static ErrorResponse unavailable(KintsugiException failure) {
     if (!failure.is(FailureReason.RAFT)) {
-      return retryable(RestErrorCode.UNAVAILABLE, failure, publicMessage(failure));
+      return retryable(
+          RestErrorCode.UNAVAILABLE, failure, RpcMethod.redactAddresses(failure.text()));
     }
     var response = retryable(RestErrorCode.RAFT_ERROR, failure, "Failed to achieve consensus");
     response
         .details()
         .put("retry_after", RAFT_RETRY_SECONDS + "s")
-        .put("hint", publicMessage(failure))
+        .put("hint", RpcMethod.redactAddresses(failure.text()))
         .remove(FailureReason.DETAIL_NAME);
     for (var name : List.of("term", "required_nodes", "available_nodes")) {
       var number = failure.detail(name);
@@ -125,13 +124,6 @@ public record ErrorResponse(
       }
     }
     return response.withHeader("Retry-After", Integer.toString(RAFT_RETRY_SECONDS));
-  }
-
-  /// Redacts bus addresses, which a message may quote from the failures that caused it.
-  private static String publicMessage(KintsugiException failure) {
-    return BUS_ADDRESS
-        .matcher(failure.text())
-        .replaceAll("an internal service (see /status/health)");
   }
 
   private static JsonObject detailsOf(KintsugiException failure) {

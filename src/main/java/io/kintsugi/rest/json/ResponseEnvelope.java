@@ -1,5 +1,6 @@
 package io.kintsugi.rest.json;
 
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -20,5 +21,10 @@ public final class ResponseEnvelope {
 
   public static @Nullable String timeOrNull(@Nullable Instant instant) {
     return instant == null ? null : time(instant);
+  }
+
+  /// Returns the reason for a task's state without the bus addresses that it may quote.
+  public static @Nullable String reasonOrNull(@Nullable String reason) {
+    return reason == null ? null : RpcMethod.redactAddresses(reason);
   }
 }

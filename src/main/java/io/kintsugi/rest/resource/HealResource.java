@@ -193,7 +193,7 @@ public final class HealResource {
         .put("created_at", ResponseEnvelope.time(heal.created()))
         .put("estimated_start", ResponseEnvelope.timeOrNull(heal.estimatedStart()))
         .put("ended_at", ResponseEnvelope.timeOrNull(heal.ended()))
-        .put("reason", heal.reason());
+        .put("reason", ResponseEnvelope.reasonOrNull(heal.reason()));
   }
 
   private static @Nullable JsonObject result(HealRequest heal) {

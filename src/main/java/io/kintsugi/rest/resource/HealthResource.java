@@ -47,7 +47,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for node health, liveness and readiness. Components are queried in parallel with
@@ -59,6 +61,10 @@ public final class HealthResource {
 
   /// PostgreSQL can write this much between checkpoints, and shuts down if the disk fills up.
   private static final long MIN_CATALOG_FREE_BYTES = 1L << 30;
+
+  /// The verticles behind the components that a cluster may run without.
+  private static final Map<String, String> OPTIONAL_SERVICES =
+      Map.of("trees", "federation", "metrics", "metrics");
 
   private final RuntimeEnvironment env;
   private final String version;
@@ -146,7 +152,10 @@ public final class HealthResource {
           var all = new ArrayList<>(checked.result().components());
           all.add(database.result());
           all.add(ComponentHealth.storage(origins.result().value(), now));
-          scst.ifPresent(all::add);
+          // Only the metrics service examines the hardware.
+          if (all.stream().anyMatch(component -> component.name().equals("metrics"))) {
+            scst.ifPresent(all::add);
+          }
           var snapshot = new HealthSnapshot(all, null, null);
           var worst = snapshot.worst();
           // The overall status reports unknown as degraded.
@@ -275,31 +284,52 @@ public final class HealthResource {
                 shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var policies = tryRequest(PolicyContract.GET_POLICIES, new GetPolicies());
-    var services = checkServices(policies);
+    var survey = ServiceSurvey.listAll(env);
+    var missingNodes = listMissingNodes();
+    var services = checkServices(survey, missingNodes, policies);
     return Future.all(
             List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services))
         .map(_ ->
             new HealthSnapshot(
-                List.of(
-                    scanner.result(),
-                    heal.result(),
-                    gc.result(),
-                    metrics.result(),
-                    journal.result(),
-                    trees.result(),
-                    catalog.result(),
-                    origins.result(),
-                    services.result()),
+                Stream.of(
+                        scanner.result(),
+                        heal.result(),
+                        gc.result(),
+                        metrics.result(),
+                        journal.result(),
+                        trees.result(),
+                        catalog.result(),
+                        origins.result(),
+                        services.result())
+                    .filter(
+                        component -> !isLeftOut(component, survey.result(), missingNodes.result()))
+                    .toList(),
                 node.result().value(),
                 policies.result().value()));
   }
 
-  private Future<ComponentHealth> checkServices(Future<OptionalResponse<Policies>> policies) {
-    var failed = ServiceSurvey.listFailed(env);
-    var missingNodes = listMissingNodes();
-    return Future.all(failed, missingNodes, policies)
+  /// Returns whether a component is silent because no node is configured to run it. That is only
+  /// known if every node has listed its verticles.
+  private static boolean isLeftOut(
+      ComponentHealth component, List<ServiceState> survey, List<String> missingNodes) {
+    var verticle = OPTIONAL_SERVICES.get(component.name());
+    return verticle != null
+        && component.condition() == ComponentHealth.Condition.UNKNOWN
+        && missingNodes.isEmpty()
+        && survey.stream()
+            .noneMatch(service ->
+                service.name().equals(verticle)
+                    || (service.name().equals("member") && service.problem() != null));
+  }
+
+  private Future<ComponentHealth> checkServices(
+      Future<List<ServiceState>> survey,
+      Future<List<String>> missingNodes,
+      Future<OptionalResponse<Policies>> policies) {
+    return Future.all(survey, missingNodes, policies)
         .map(_ -> {
-          var services = new ArrayList<>(failed.result());
+          var services = new ArrayList<>(survey.result());
+          services.removeIf(service -> service.problem() == null);
           if (policies.result().value() == null) {
             services.add(new ServiceState(env.node(), "policy", "not responding"));
           }

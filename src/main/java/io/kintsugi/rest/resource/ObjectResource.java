@@ -9,6 +9,7 @@ import io.kintsugi.contract.HealContract.InspectedShard;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.PutObject;
+import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -28,6 +29,7 @@ import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -233,7 +235,25 @@ public final class ObjectResource {
     int first = httpRequest.query(query -> query.requiredInt("start"));
     return env.bus()
         .request(CatalogContract.FIND_OBJECT, request)
-        .compose(object -> shardMap(object, first));
+        .compose(object -> shardMap(object, first), cause -> explainIfTree(request, cause));
+  }
+
+  /// A tree looks like a bucket to its users, but the catalog does not know it as one.
+  private Future<RestResponse> explainIfTree(FindObject request, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    if (!failure.is(FailureCode.NOT_FOUND) || !failure.is(FailureReason.BUCKET)) {
+      return Future.failedFuture(cause);
+    }
+    var message =
+        "%s is a tree, whose files have no shards. Run 'kintsugi trees file %s/%s'."
+            .formatted(request.bucket(), request.bucket(), request.key());
+    return env.bus()
+        .request(TreeContract.GET_TREE, new TreeContract.GetTree(request.bucket()))
+        .transform(tree ->
+            Future.failedFuture(
+                tree.succeeded()
+                    ? KintsugiException.of(FailureCode.NOT_FOUND, message, FailureReason.BUCKET)
+                    : cause));
   }
 
   private Future<RestResponse> shardMap(ObjectEntry object, int first) {

@@ -222,7 +222,7 @@ public final class ScanResource {
             .put("progress", toJson(scan.progress()))
             .put("created_at", ResponseEnvelope.time(scan.created()))
             .put("ended_at", ResponseEnvelope.timeOrNull(scan.ended()))
-            .put("reason", scan.reason());
+            .put("reason", ResponseEnvelope.reasonOrNull(scan.reason()));
     List<String> unreachable = Objects.requireNonNullElse(scan.unreachableOrigins(), List.of());
     long shards = scan.progress().unreachableShards();
     var warning =

@@ -38,7 +38,7 @@ public final class TaskResource {
         .put("subject", task.subject())
         .put("node", task.node())
         .put("state", task.state().label())
-        .put("reason", task.reason())
+        .put("reason", ResponseEnvelope.reasonOrNull(task.reason()))
         .put("progress", progress == null ? null : toJson(progress))
         .put("runs", runs == null ? null : toJson(runs));
   }
@@ -55,7 +55,7 @@ public final class TaskResource {
     return new JsonObject()
         .put("last_run", ResponseEnvelope.timeOrNull(runs.lastRun()))
         .put("last_success", ResponseEnvelope.timeOrNull(runs.lastSuccess()))
-        .put("last_error", runs.lastError())
+        .put("last_error", ResponseEnvelope.reasonOrNull(runs.lastError()))
         .put("consecutive_failures", runs.consecutiveFailures());
   }
 }

@@ -14,6 +14,7 @@ import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
@@ -174,5 +175,21 @@ class PeriodicJobTest {
     assertThat(startSeconds).hasSize(1);
     assertThatThrownBy(() -> time.bus().request(call, new GetJob()).await())
         .hasMessageContaining("No handler");
+  }
+
+  @Test
+  void runThatMeetsTheCatalogFenceWaits() {
+    job.every(ofMinutes(1)).start();
+    for (var reason : List.of(FailureReason.CATALOG, FailureReason.CATALOG_BEHIND)) {
+      work = () -> Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "No", reason));
+      time.advance(ofMinutes(5));
+      assertThat(job.summary().state()).isEqualTo(TaskState.WAITING);
+      assertThat(job.summary().reason()).isEqualTo("No");
+      assertThat(runs().consecutiveFailures()).isZero();
+    }
+
+    work = () -> PeriodicJob.outcome("The catalog is fenced");
+    time.advance(ofMinutes(5));
+    assertThat(job.summary().state()).as("the text does not count").isEqualTo(TaskState.FAILING);
   }
 }

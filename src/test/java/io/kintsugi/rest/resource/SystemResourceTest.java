@@ -16,6 +16,7 @@ import io.kintsugi.contract.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.ScanContract;
+import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
@@ -34,6 +35,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -188,6 +190,7 @@ class SystemResourceTest extends RestFixture {
     assertThat(healthy.status()).isEqualTo(200);
     assertThat(healthy.json().getString("status")).isEqualTo("healthy");
     assertThat(healthy.json().getJsonObject("components").fieldNames()).contains("catalog");
+    configureServices("metrics");
     stubs.fail(MetricsContract.STATUS, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
     var unknown = client.get("/api/v1/health");
     assertThat(unknown.status()).isEqualTo(200);
@@ -259,5 +262,38 @@ class SystemResourceTest extends RestFixture {
         .isEqualTo(200);
     assertThat(stubs.lastRequest(MemberContract.SET_LOG_LEVEL))
         .isEqualTo(new SetLogLevel("scan", "debug"));
+  }
+
+  private void configureServices(String... names) {
+    var verticles =
+        Stream.of(names)
+            .map(name -> new VerticleState(name, "", 1, "", false, "deployed", null))
+            .toList();
+    stubs.respondWith(
+        MemberContract.GET_NODE,
+        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, verticles, Map.of()));
+  }
+
+  @Test
+  void silentServiceIsAFaultOnlyIfItMayBeConfigured() {
+    var gone = KintsugiException.of(FailureCode.UNAVAILABLE, "gone");
+    Stream.of(TreeMaintenanceContract.STATUS, MetricsContract.STATUS, MetricsContract.GET_SNAPSHOT)
+        .forEach(call -> stubs.fail(call, gone));
+    configureServices("rest");
+    var health = client.get("/api/v1/health").json();
+    assertThat(health.getString("status")).isEqualTo("healthy");
+    assertThat(health.encode()).doesNotContain("trees", "metrics", "scst");
+    var status = client.get("/status/health");
+    openApi.assertConforms("GET", "/status/health", 200, status.json());
+    assertThat(status.data().getString("status")).isEqualTo("Running");
+
+    configureServices("rest", "federation");
+    health = client.get("/api/v1/health").json();
+    assertThat(health.getString("status")).isEqualTo("degraded");
+    assertThat(health.getJsonObject("components").fieldNames()).contains("trees");
+
+    stubs.fail(MemberContract.GET_NODE, gone);
+    assertThat(client.get("/api/v1/health").json().getJsonObject("components").fieldNames())
+        .contains("trees", "metrics");
   }
 }

@@ -2,6 +2,8 @@ package io.kintsugi.rest.resource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.HealContract;
+import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.ScanContract;
@@ -10,6 +12,7 @@ import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.rest.RestFixture;
 import io.vertx.core.json.JsonObject;
@@ -74,5 +77,25 @@ class TaskResourceTest extends RestFixture {
                 .filter(kind -> kind.scope() != TaskKind.Scope.ON_DEMAND)
                 .map(kind -> "`" + kind.label() + "`")
                 .toList());
+  }
+
+  @Test
+  void healsWaitWhileTheCatalogIsFenced() {
+    stubs.fail(
+        HealContract.LIST_HEALS,
+        KintsugiException.of(FailureCode.UNAVAILABLE, "Fenced", FailureReason.CATALOG));
+    assertThat(tasks()).contains("heal waiting", "restripe waiting");
+  }
+
+  @Test
+  void reasonsNameNoBusAddress() {
+    stubs.fail(
+        MemberContract.GET_NODE,
+        KintsugiException.of(
+            FailureCode.TIMEOUT,
+            "Request to " + JobContract.of(TaskKind.OUTAGE_CHECK, "n7").address() + " timed out"));
+    assertThat(client.get("/api/v1/tasks").json().encode())
+        .contains("Request to an internal service (see /status/health) timed out")
+        .doesNotContain(".call.");
   }
 }
