@@ -65,9 +65,6 @@ final class RestRequestPipeline {
       ErrorResponse.of(
           BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
 
-  private static final ErrorResponse INCOMPLETE_BODY =
-      ErrorResponse.of(BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The body is incomplete");
-
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
   private final StalledRequestLimiter fileTransfers =
@@ -306,7 +303,10 @@ final class RestRequestPipeline {
         var cause = context.failure();
         var thrown = cause == null ? new IllegalStateException("router") : cause;
         if (!context.request().isEnded() && isClientDisconnect(thrown)) {
-          failAndClose(context, INCOMPLETE_BODY);
+          failAndClose(
+              context,
+              ErrorResponse.of(
+                  BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The body is incomplete"));
         } else {
           fail(context, mapAndLogFailure(context, Map.of(), thrown));
         }
