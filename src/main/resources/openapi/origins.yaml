@@ -211,7 +211,10 @@ components:
           enum: [shards, files]
           description: Whether the origin stores shards or the plain files of trees
         id: {type: string}
-        kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
+        kind:
+          type: [string, "null"]
+          enum: [local, nfs, smb, s3, sftp, null]
+          description: Null for a source of a tree that is not in the configuration.
         path: {type: string}
         domain: {type: string}
         priority: {type: integer}

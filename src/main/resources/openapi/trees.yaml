@@ -262,6 +262,9 @@ components:
                 type: string
                 description: Directory relative to the origin's root; empty for the root
               priority: {type: integer, description: Lower values are preferred}
+              problem:
+                type: string
+                description: Set when a single tree is read and the origin is not in the configuration
             required: [origin, path, priority]
             additionalProperties: false
         conflicts:

@@ -15,6 +15,9 @@ import io.kintsugi.contract.ScanContract.VerificationStatus;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -83,6 +86,12 @@ final class ConditionCollector {
 
   private Map<String, Boolean> services = Map.of();
   private @Nullable List<OriginState> fileOrigins;
+  private @Nullable List<String> unconfiguredIds;
+
+  /// The origins that existed before `unconfiguredIds` was requested. One that leaves the
+  /// configuration between two polls must not look removed, which would resolve its alerts.
+  private List<String> earlierOriginIds = List.of();
+
   private @Nullable List<NodeRow> nodes;
   private @Nullable FenceState fence;
 
@@ -117,6 +126,7 @@ final class ConditionCollector {
         request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
             .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
     poll(this::pollHealRequests);
+    poll(this::pollUnconfiguredOrigins);
     poll(() ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
             .onComplete(
@@ -181,6 +191,25 @@ final class ConditionCollector {
         });
   }
 
+  private Future<?> pollUnconfiguredOrigins() {
+    var before = currentOriginIds().toList();
+    return request(
+            CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins())
+        .onComplete(result -> {
+          earlierOriginIds = before;
+          unconfiguredIds =
+              result.succeeded()
+                  ? result.result().origins().stream().map(UnconfiguredOrigin::id).toList()
+                  : null;
+        });
+  }
+
+  private Stream<String> currentOriginIds() {
+    return Stream.concat(
+        origins().stream().map(OriginState::id),
+        requireNonNullElse(unconfiguredIds, List.<String>of()).stream());
+  }
+
   private void recordFailure(String taskType, @Nullable Instant ended) {
     if (ended != null) {
       lastFailureByTaskType.merge(taskType, ended, ConditionCollector::later);
@@ -202,15 +231,18 @@ final class ConditionCollector {
   /// Returns the ids of the resources that exist, by label, for the sources that respond.
   Map<String, List<String>> resources() {
     var resources = new HashMap<String, List<String>>();
-    if (fileOrigins != null && collector.isKnown(MetricDefinition.ORIGINS)) {
-      resources.put("origin", origins().stream().map(OriginState::id).toList());
+    boolean originsKnown = fileOrigins != null && collector.isKnown(MetricDefinition.ORIGINS);
+    if (originsKnown && unconfiguredIds != null) {
+      resources.put(
+          "origin",
+          Stream.concat(currentOriginIds(), earlierOriginIds.stream()).distinct().toList());
     }
     if (nodes != null) {
       resources.put("node", nodes.stream().map(NodeRow::name).toList());
     }
     var nodeNames = resources.get("node");
-    var originIds = resources.get("origin");
-    if (nodeNames != null && originIds != null) {
+    if (nodeNames != null && originsKnown) {
+      var originIds = origins().stream().map(OriginState::id).toList();
       resources.put(JobGauges.ID_LABEL, JobGauges.possibleIds(nodeNames, originIds));
     }
     var buckets = collector.buckets();
@@ -248,6 +280,11 @@ final class ConditionCollector {
       if (origin.online() && origin.reportsCapacity()) {
         double free = origin.freeBytes() / (double) origin.totalBytes();
         sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
+      }
+    }
+    for (var id : requireNonNullElse(unconfiguredIds, List.<String>of())) {
+      if (origins().stream().noneMatch(origin -> origin.id().equals(id))) {
+        sink.accept(ConditionGauge.ORIGIN_UP, Map.of("origin", id, "node", env.node()), 0);
       }
     }
     withQuota(requireNonNullElse(collector.buckets(), List.of()))

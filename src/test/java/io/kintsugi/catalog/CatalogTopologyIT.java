@@ -7,7 +7,9 @@ import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogOutageContract.BackfillsEnqueued;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
@@ -76,6 +78,35 @@ class CatalogTopologyIT {
         .as("renamed")
         .containsExactly("disk@c", "share@b");
     assertThat(claim("c", null, 600_000)).as("released").containsExactly("share@b");
+  }
+
+  private List<String> unconfigured() {
+    return catalog
+        .call(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins())
+        .origins()
+        .stream()
+        .map(UnconfiguredOrigin::id)
+        .toList();
+  }
+
+  @Test
+  void releasedOriginIsUnconfiguredUntilItsShardsAreElsewhere() {
+    for (int i = 0; i < 4; i++) {
+      catalog.sql(
+          "INSERT INTO origin VALUES ('o%d', 'local', '/o%d', 'ready', '%s')"
+              .formatted(i, i, CatalogFixture.ORIGIN_INCARNATION));
+    }
+    catalog.createBucket("bucket");
+    catalog.put(catalog.openSession(), "bucket", "key");
+    claim("a", null, 600_000, report("o0", OriginKind.LOCAL), report("o1", OriginKind.LOCAL));
+    claim("stopped", null, 0, report("o2", OriginKind.LOCAL));
+    assertThat(unconfigured()).isEmpty();
+
+    claim("a", null, 600_000, report("o0", OriginKind.LOCAL));
+    assertThat(unconfigured()).containsExactly("o1");
+
+    catalog.sql("UPDATE location SET origin_id = 'o0' WHERE origin_id = 'o1'");
+    assertThat(unconfigured()).isEmpty();
   }
 
   /// Returns o0, o1, ... on the nodes that the letters name.

@@ -231,7 +231,10 @@ class HealOutageTest {
     var attic =
         new OriginRow(
             "attic", OriginKind.LOCAL, "/attic", OriginLifecycle.READY, "1", Instant.EPOCH);
+    // The rows are read once, at startup.
+    await(vertx.undeploy(verticle.deploymentID()));
     services.catalog.outages.originRows.add(new OriginRows(List.of(attic)));
+    await(vertx.deployVerticle(verticle));
     advanceUntil("attic", "down");
     assertThat(Objects.requireNonNull(verticle.scheduler).subsystemStatus().errorMessage())
         .contains("attic", "configuration");

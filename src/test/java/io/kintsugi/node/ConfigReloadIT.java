@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ConfigReloadIT {
   private static final byte[] CONTENT = NodeS3Client.randomBytes(1, 1_000_000);
   private static final String JSON_LOGS = "[log]\nformat = \"json\"\n";
+  private static final String TREE = "/api/v1/trees/tree";
 
   @TempDir Path directory;
 
@@ -90,7 +91,7 @@ class ConfigReloadIT {
           .doesNotContain("server");
       assertThat(awaitLogged(node, "after a restart", 1).getString("settings"))
           .isEqualTo("[server.hosts]");
-      assertThat(originIds(node)).containsExactly("a", "b", "d", "e");
+      assertThat(originIds(node)).containsExactly("a", "b", "d", "e", "c");
       assertThat(rest.get("/api/v1/pool").toString()).contains("LeastLoaded");
       assertThat(rest.get("/api/v1/origins/a/health").path("fall").asInt()).isEqualTo(4);
       assertThat(rest.get("/api/v1/gc").path("grace_ms").asLong()).isEqualTo(3_600_000);
@@ -107,6 +108,60 @@ class ConfigReloadIT {
       rest.awaitFullRedundancy();
       assertThat(rest.deepScanIssues()).isEmpty();
     }
+  }
+
+  @Test
+  void deletedOriginsAreDownWhileTheyAreInUse() throws Exception {
+    Files.createDirectories(directory.resolve("f1"));
+    Files.createDirectories(directory.resolve("f2"));
+    var role = "role = \"files\"\n";
+    var remaining = origins("a", "b", "f1") + role;
+    var file = writeConfig(remaining + origins("c", "f2") + role);
+    try (var node = RunningNode.start(directory.resolve("data"), "--config", file, "--watch");
+        var s3 = new NodeS3Client(node.s3Url())) {
+      s3.createBucket("bucket");
+      s3.put("bucket", "key", CONTENT);
+      node.rest().put(TREE, "{\"sources\": [{\"origin\": \"f1\"}, {\"origin\": \"f2\"}]}");
+      writeConfig(remaining);
+      awaitLogged(node, "Configuration reloaded", 1);
+      assertDeletedOriginsAreDown(node);
+    }
+    try (var node = RunningNode.start(directory.resolve("data"), "--config", file, "--watch")) {
+      var rest = node.rest();
+      assertDeletedOriginsAreDown(node);
+
+      rest.put(TREE, "{\"sources\": [{\"origin\": \"f1\"}]}");
+      writeConfig(remaining + origins("d"));
+      awaitLogged(node, "Configuration reloaded", 1);
+      rest.post("/api/v1/origins/c/mark-lost", "");
+      await()
+          .atMost(Duration.ofMinutes(2))
+          .untilAsserted(() -> assertThat(originIds(node)).containsExactly("a", "b", "d", "f1"));
+      assertThat(rest.get("/status/health").at("/subsystems/origins/error_message").asText())
+          .doesNotContain("configuration");
+      rest.delete("/api/v1/origins/c");
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .untilAsserted(
+              () -> assertThat(rest.text("/metrics")).doesNotContainPattern("origin_up.*} 0"));
+    }
+  }
+
+  private static void assertDeletedOriginsAreDown(RunningNode node) throws Exception {
+    var rest = node.rest();
+    assertThat(originIds(node)).containsExactly("a", "b", "f1", "c", "f2");
+    var health = rest.get("/status/health").at("/subsystems/origins");
+    assertThat(health.path("status").asText()).isEqualTo("Degraded");
+    assertThat(health.path("error_message").asText())
+        .contains("c is not in the configuration", "f2 is not in the configuration");
+    assertThat(rest.get(TREE).at("/sources/1/problem").asText())
+        .contains("not in the configuration");
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() ->
+            assertThat(rest.text("/metrics"))
+                .containsPattern("kintsugi_origin_up\\{.*origin=\"c\"} 0")
+                .containsPattern("kintsugi_origin_up\\{.*origin=\"f2\"} 0"));
   }
 
   @Test

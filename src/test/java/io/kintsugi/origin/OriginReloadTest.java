@@ -139,8 +139,13 @@ class OriginReloadTest {
     Files.createDirectories(fixture.root("nas"));
     var other = Files.createDirectories(fixture.root("other"));
     file().origin("nas", "role", "files").start();
-    file().origin("nas", "role", "files", "path", other.toString()).reload();
-    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.FOREIGN);
+    file().origin("nas", "role", "files", "path", other.toString());
+    assertThatThrownBy(fixture::reload).hasMessageContaining("a different directory");
+    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.OURS);
+
+    var renamed = Files.move(fixture.root("nas"), fixture.root("renamed"));
+    file().origin("nas", "role", "files", "path", renamed.toString()).reload();
+    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test

@@ -59,6 +59,8 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigins;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
@@ -549,6 +551,7 @@ public final class RestBusStubs {
     stub(
         OriginFileReadContract.LIST_FILE_ORIGINS,
         _ -> new Origins(List.of(origin("nas", HealthStatus.HEALTHY, MarkerState.OURS))));
+    stub(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, _ -> UnconfiguredOrigins.NONE);
     stubTrees();
     stubRegistry();
     stub(OriginContract.CHECK_ORIGIN, request -> healthyOrigin(request.originId()));

@@ -34,6 +34,10 @@ public final class CatalogOriginHandlers {
     var owners = new OriginOwnerRepository(databases.lookups());
     dispatcher.handle(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, IGNORE_FENCE, owners::list);
     dispatcher.handle(CatalogDirectoryContract.CLAIM_ORIGINS, IGNORE_FENCE, owners::claim);
+    dispatcher.handle(
+        CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS,
+        IGNORE_FENCE,
+        new UnconfiguredOriginQuery(databases.general(), databases.counts())::list);
   }
 
   private static void registerRegistry(CatalogDispatcher dispatcher, CatalogDatabases databases) {

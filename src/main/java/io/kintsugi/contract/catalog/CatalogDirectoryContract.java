@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +16,51 @@ public final class CatalogDirectoryContract {
   public static final RpcMethod<ClaimOrigins, OriginOwners> CLAIM_ORIGINS =
       new RpcMethod<>("catalog.call.claim-origins.v1", ClaimOrigins.class, OriginOwners.class);
 
+  /// Lists the origins that are still in use although no node defines them. They have no host, so
+  /// the origin feature does not list them, and only monitoring needs to know about them.
+  public static final RpcMethod<ListUnconfiguredOrigins, UnconfiguredOrigins>
+      LIST_UNCONFIGURED_ORIGINS =
+          new RpcMethod<>(
+              "catalog.call.list-unconfigured-origins.v1",
+              ListUnconfiguredOrigins.class,
+              UnconfiguredOrigins.class);
+
   public record ListOriginOwners() {}
+
+  public record ListUnconfiguredOrigins() {}
+
+  public record UnconfiguredOrigins(List<UnconfiguredOrigin> origins) {
+    public static final UnconfiguredOrigins NONE = new UnconfiguredOrigins(List.of());
+
+    public UnconfiguredOrigins {
+      origins = List.copyOf(origins);
+    }
+  }
+
+  /// An origin that has the only copy of a shard or is a source of a tree.
+  ///
+  /// @param kind null for a file origin, of which the catalog knows only the id
+  /// @param path empty for a file origin
+  /// @param trees the trees that use it; empty for a shard origin
+  public record UnconfiguredOrigin(
+      String id, @Nullable OriginKind kind, String path, List<String> trees) {
+    public UnconfiguredOrigin {
+      trees = List.copyOf(trees);
+    }
+
+    public boolean holdsFiles() {
+      return !trees.isEmpty();
+    }
+
+    /// Tells the operator what is wrong and what to do.
+    public String reason() {
+      return holdsFiles()
+          ? "not in the configuration, but used by trees (%s): configure it again, or replace their sources with `kintsugi trees add`"
+              .formatted(String.join(", ", trees))
+          : "not in the configuration, but holds shards: configure it again, or rebuild them elsewhere with `kintsugi origins mark-lost %s`"
+              .formatted(id);
+    }
+  }
 
   /// A node's heartbeat. Claims or renews the listed origins, releases the node's other origins and
   /// returns the whole directory. A claim on another node's origin is ignored, unless the origin is

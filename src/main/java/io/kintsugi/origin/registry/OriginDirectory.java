@@ -190,7 +190,8 @@ public final class OriginDirectory {
             .map(definition ->
                 registry
                     .openDriver(definition, OriginCredentials.NONE)
-                    .compose(driver -> preflight.checkAndClose(definition, driver)))
+                    .compose(driver ->
+                        preflight.checkAndClose(definition, driver, registry.isMoved(definition))))
             .toList());
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import static io.kintsugi.contract.catalog.CatalogTreeContract.GET_FILE_ROOT;
 import static io.kintsugi.contract.catalog.CatalogTreeContract.SAVE_FILE_ROOT;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract;
@@ -7,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
@@ -67,12 +69,30 @@ public final class OriginPreflightCheck {
   }
 
   /// Like [#check], but leaves the catalog unchanged, and closes the driver.
-  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver) {
+  ///
+  /// @param moved whether the origin had another location, so that its root must be the known one
+  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, boolean moved) {
     Future<?> checked =
         definition.holdsFiles()
             ? checkFileOrigin(definition, driver)
+                .compose(
+                    root -> moved ? requireKnownRoot(definition, root) : Future.succeededFuture())
             : checkShardOrigin(definition, driver);
     return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
+  }
+
+  private Future<Void> requireKnownRoot(OriginDefinition definition, FileRoot found) {
+    return env.bus()
+        .request(GET_FILE_ROOT, new GetFileRoot(definition.id()))
+        .compose(known ->
+            known.identity() == null || known.equals(found)
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    rejection(
+                        definition,
+                        FailureCode.CONFLICT,
+                        "the root is a different directory than the registered one",
+                        "Correct the path, or give the other directory a new id.")));
   }
 
   void closeQuietly(StorageDriver driver) {

@@ -219,6 +219,13 @@ public final class OriginRegistry {
         .toList();
   }
 
+  /// Returns whether the definition gives a known origin another location.
+  boolean isMoved(OriginDefinition definition) {
+    var entry = entries.get(definition.id());
+    return entry != null
+        && !DriverFactory.location(entry.definition()).equals(DriverFactory.location(definition));
+  }
+
   /// Makes the entries match the configuration file. Stops the hosts that must be reopened, and
   /// leaves starting them to the caller.
   Future<Void> applyConfigured(ConfiguredOrigins configured) {

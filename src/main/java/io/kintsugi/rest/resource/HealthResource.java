@@ -30,8 +30,10 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -274,6 +276,8 @@ public final class HealthResource {
             .compose(component ->
                 gauges.map(response -> component.withWarning(lowSpaceWarning(response.value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+    var unconfigured = UnconfiguredOriginLookup.list(env);
+    var writeRejection = findWriteRejection();
     var origins =
         checkCritical(
                 "origins",
@@ -281,7 +285,10 @@ public final class HealthResource {
                 new ListOrigins(),
                 list -> ComponentHealth.origins(list.origins(), env.clock().instant()))
             .compose(
-                shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())));
+                shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())))
+            .compose(component -> unconfigured.map(component::withUnconfiguredOrigins))
+            .compose(
+                component -> writeRejection.map(reason -> component.withWarning(reason.value())));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var policies = tryRequest(PolicyContract.GET_POLICIES, new GetPolicies());
     var survey = ServiceSurvey.listAll(env);
@@ -306,6 +313,15 @@ public final class HealthResource {
                     .toList(),
                 node.result().value(),
                 policies.result().value()));
+  }
+
+  /// Returns why the pool rejects all writes, if it does.
+  private Future<OptionalResponse<String>> findWriteRejection() {
+    var request = new PlacementRequest(1, List.of(), null, 0, 0, null, null);
+    return env.bus()
+        .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request, TIMEOUT_MILLIS)
+        .map(explanation -> new OptionalResponse<String>(explanation.rejectionReason()))
+        .otherwise(new OptionalResponse<String>(null));
   }
 
   /// Returns whether a component is silent because no node is configured to run it. That is only

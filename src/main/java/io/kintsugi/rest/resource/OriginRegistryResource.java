@@ -68,15 +68,27 @@ public final class OriginRegistryResource {
   private Future<OriginView> findOrigin(String id) {
     return env.bus()
         .request(OriginRegistryContract.LIST_VIEWS, new ListViews())
-        .map(views ->
+        .compose(views ->
             views.origins().stream()
                 .filter(view -> view.definition().id().equals(id))
                 .findFirst()
-                .orElseThrow(() ->
-                    KintsugiException.of(
-                        FailureCode.NOT_FOUND,
-                        "Origin " + id + " not found",
-                        FailureReason.ORIGIN)));
+                .map(Future::succeededFuture)
+                .orElseGet(() -> failNotFound(id)));
+  }
+
+  private Future<OriginView> failNotFound(String id) {
+    return UnconfiguredOriginLookup.list(env)
+        .compose(unconfigured -> {
+          var problem =
+              unconfigured.stream()
+                  .filter(origin -> origin.id().equals(id))
+                  .map(origin -> "is " + origin.reason())
+                  .findFirst()
+                  .orElse("not found");
+          return Future.failedFuture(
+              KintsugiException.of(
+                  FailureCode.NOT_FOUND, "Origin " + id + " " + problem, FailureReason.ORIGIN));
+        });
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

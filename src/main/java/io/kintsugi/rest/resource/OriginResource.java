@@ -26,6 +26,7 @@ import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -90,12 +91,17 @@ public final class OriginResource {
 
   private Future<RestResponse> list() {
     var files = env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
-    return Future.all(origins(), files)
-        .map(all -> {
-          var origins = new JsonArray();
-          List<OriginState> shards = all.resultAt(0);
-          shards.forEach(origin -> origins.add(toJson(origin, false)));
-          files.result().origins().forEach(origin -> origins.add(toJson(origin, true)));
+    var shards = origins();
+    var unconfigured = UnconfiguredOriginLookup.list(env);
+    return Future.all(shards, files, unconfigured)
+        .map(_ -> {
+          var rows = new LinkedHashMap<String, JsonObject>();
+          shards.result().forEach(origin -> rows.put(origin.id(), toJson(origin, false)));
+          files.result().origins().forEach(origin -> rows.put(origin.id(), toJson(origin, true)));
+          unconfigured
+              .result()
+              .forEach(origin -> rows.putIfAbsent(origin.id(), PoolJsonMapper.toJson(origin)));
+          var origins = new JsonArray(List.copyOf(rows.values()));
           return RestResponse.data(new JsonObject().put("origins", origins));
         });
   }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -53,7 +54,7 @@ public final class TreeResource {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
         .map(found -> {
-          var trees = found.trees().stream().map(TreeResource::toJson).toList();
+          var trees = found.trees().stream().map(tree -> toJson(tree, List.of())).toList();
           return RestResponse.data(new JsonObject().put("trees", trees));
         });
   }
@@ -61,7 +62,9 @@ public final class TreeResource {
   private Future<RestResponse> get(RestRequest httpRequest) {
     return env.bus()
         .request(TreeContract.GET_TREE, new GetTree(httpRequest.bucket()))
-        .map(tree -> toResponse(RestResponse.OK, tree));
+        .compose(tree ->
+            UnconfiguredOriginLookup.list(env)
+                .map(unconfigured -> toResponse(RestResponse.OK, tree, unconfigured)));
   }
 
   private Future<RestResponse> put(RestRequest httpRequest) {
@@ -70,8 +73,9 @@ public final class TreeResource {
     var request = httpRequest.body(body -> parseRequest(name, body, ifMatch));
     return env.bus()
         .request(TreeContract.PUT_TREE, request)
-        .map(
-            tree -> toResponse(tree.version() == 1 ? RestResponse.CREATED : RestResponse.OK, tree));
+        .map(tree ->
+            toResponse(
+                tree.version() == 1 ? RestResponse.CREATED : RestResponse.OK, tree, List.of()));
   }
 
   private static PutTree parseRequest(String name, JsonFieldReader body, @Nullable Long ifMatch) {
@@ -130,18 +134,24 @@ public final class TreeResource {
                     .put("as_of", ResponseEnvelope.timeOrNull(found.asOf()))));
   }
 
-  private static RestResponse toResponse(int status, Tree tree) {
-    return new RestResponse.Data(status, toJson(tree), VersionEtags.etag(tree.version()));
+  private static RestResponse toResponse(
+      int status, Tree tree, List<UnconfiguredOrigin> unconfigured) {
+    return new RestResponse.Data(
+        status, toJson(tree, unconfigured), VersionEtags.etag(tree.version()));
   }
 
-  private static JsonObject toJson(Tree tree) {
+  private static JsonObject toJson(Tree tree, List<UnconfiguredOrigin> unconfigured) {
     var sources = new JsonArray();
     for (var source : tree.sources()) {
-      sources.add(
+      var json =
           new JsonObject()
               .put("origin", source.originId())
               .put("path", source.path())
-              .put("priority", source.priority()));
+              .put("priority", source.priority());
+      unconfigured.stream()
+          .filter(origin -> origin.id().equals(source.originId()))
+          .forEach(origin -> json.put("problem", origin.reason()));
+      sources.add(json);
     }
     return new JsonObject()
         .put("name", tree.name())

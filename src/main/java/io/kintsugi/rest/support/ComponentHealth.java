@@ -2,6 +2,7 @@ package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.NodeSnapshot;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -215,6 +216,17 @@ public record ComponentHealth(
         healthy ? Condition.DEGRADED : condition,
         lastCheck,
         prefix + summary + String.join("; ", problems));
+  }
+
+  /// Adds the origins that are in use but not in the configuration.
+  public ComponentHealth withUnconfiguredOrigins(List<UnconfiguredOrigin> origins) {
+    if (origins.isEmpty()) {
+      return this;
+    }
+    var problems = origins.stream().map(origin -> origin.id() + " is " + origin.reason()).toList();
+    var newStatus = condition == Condition.HEALTHY ? RunState.DEGRADED : status;
+    return new ComponentHealth(name, newStatus, condition, lastCheck, errorMessage)
+        .withWarning(String.join("; ", problems));
   }
 
   private static boolean isHealthy(OriginState origin) {

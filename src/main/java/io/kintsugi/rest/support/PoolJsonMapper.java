@@ -1,6 +1,10 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
@@ -12,6 +16,8 @@ import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.web.DurationFormat;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.List;
 import java.util.TreeMap;
 
 /// Converts origins, the pool and their statistics to REST response bodies.
@@ -200,6 +206,35 @@ public final class PoolJsonMapper {
         .put("reason", origin.reason())
         .put("safe_mode_reason", origin.safeModeReason())
         .put("flags", new JsonArray(origin.flags()));
+  }
+
+  /// Describes the origin as down, with the same fields as a configured one.
+  public static JsonObject toJson(UnconfiguredOrigin origin) {
+    var kind = origin.kind();
+    var state =
+        new OriginState(
+            origin.id(),
+            OriginKind.LOCAL,
+            origin.path(),
+            origin.id(),
+            0,
+            HealthStatus.UNHEALTHY,
+            MarkerState.UNREADABLE,
+            null,
+            false,
+            0,
+            0,
+            -1,
+            0,
+            0,
+            0,
+            Instant.EPOCH,
+            origin.reason(),
+            null,
+            List.of(OriginState.MISCONFIGURED));
+    return toJson(state)
+        .put("kind", kind == null ? null : kind.label())
+        .put("role", role(origin.holdsFiles()));
   }
 
   public static String role(boolean files) {

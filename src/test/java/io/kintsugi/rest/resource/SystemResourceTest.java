@@ -25,6 +25,9 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -121,6 +124,17 @@ class SystemResourceTest extends RestFixture {
     assertThat(data.getJsonObject("subsystems").getJsonObject("origins").getString("error_message"))
         .isEqualTo("1 of 2: disk-2 is blank");
     assertThat(client.get("/api/v1/health").status()).isEqualTo(200);
+  }
+
+  @Test
+  void poolThatRejectsWritesDegradesHealth() {
+    var reason = "Cannot write: 3 origins are healthy, but min_healthy_backends requires 99";
+    stubs.respondWith(
+        OriginRegistryContract.EXPLAIN_PLACEMENT,
+        new PlacementExplanation(PlacementStrategy.COST_AWARE, List.of(), reason));
+    var health = client.get("/api/v1/health").json();
+    assertThat(health.getString("status")).isEqualTo("degraded");
+    assertThat(health.encode()).contains(reason);
   }
 
   @Test

@@ -163,7 +163,7 @@ export function OriginsPage() {
   const columns = [
     ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject'],
     ...(nodes.data?.clustered ? [['Node', (origin) => origin.node]] : []),
-    ['Kind', (origin) => (origin.kind === 'local' ? 'Local' : origin.kind.toUpperCase())],
+    ['Kind', (origin) => (origin.kind === 'local' ? 'Local' : origin.kind?.toUpperCase())],
     ['Health', (origin) => html`<${Health} origin=${origin} outage=${outages?.origins.find((entry) => entry.id === origin.id)} />`],
     ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter'],
     ['Latency p50', (origin) => format.millis(origin.latency_p50_ms), 'number'],
