@@ -385,6 +385,10 @@ class EventGatewayTest {
                   .response()
                   .body())
           .isEqualTo("o\n");
+    }
+    // The SockJS handler closes the connection after a poll without announcing it, so the first
+    // client could send its next request on a connection that is about to close.
+    try (var http = new RestTestClient(port)) {
       var oversized = "x".repeat(EventGateway.MAX_MESSAGE_BYTES + 1);
       assertThat(
               http.call("POST", "/eventbus/000/a/xhr_send", oversized, "Authorization", auth)
