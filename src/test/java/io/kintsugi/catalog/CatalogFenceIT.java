@@ -64,6 +64,7 @@ class CatalogFenceIT {
           "FIND_SCAN",
           "LIST_SCANS",
           "LIST_ISSUES",
+          "LIST_UNCONFIGURED_ORIGINS",
           "FIND_HEAL_REQUEST",
           "LIST_HEAL_REQUESTS",
           "LIST_HEAL_TASKS",
