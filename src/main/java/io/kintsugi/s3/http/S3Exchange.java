@@ -11,6 +11,8 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.connection.ChannelAccess;
+import io.kintsugi.web.connection.ConnectionIdleTracker;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;

@@ -1,4 +1,4 @@
-package io.kintsugi.s3.http;
+package io.kintsugi.web.connection;
 
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.http.Http1ServerConfig;
@@ -55,7 +55,7 @@ public final class ConnectionIdleTracker {
     suspend();
   }
 
-  void onResponseEnded() {
+  public void onResponseEnded() {
     activeRequests--;
     setBufferedBodyBytes(0);
     decoder.onResponseEnded();
@@ -70,7 +70,7 @@ public final class ConnectionIdleTracker {
   }
 
   /// Restarts the timers when the server begins to wait for the client.
-  void restart() {
+  public void restart() {
     serverBusy = false;
     lastActivityNanos = env.nanos();
     progressNanos = lastActivityNanos;

@@ -1,4 +1,4 @@
-package io.kintsugi.s3.http;
+package io.kintsugi.web.connection;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.FailureReason;

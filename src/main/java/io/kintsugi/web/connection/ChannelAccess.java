@@ -1,4 +1,4 @@
-package io.kintsugi.s3.http;
+package io.kintsugi.web.connection;
 
 import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
 import io.netty.handler.codec.http.HttpRequestDecoder;

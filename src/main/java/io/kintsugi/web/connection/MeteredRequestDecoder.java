@@ -1,4 +1,4 @@
-package io.kintsugi.s3.http;
+package io.kintsugi.web.connection;
 
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
 
