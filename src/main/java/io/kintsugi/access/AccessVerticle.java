@@ -4,7 +4,9 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -67,13 +69,16 @@ public final class AccessVerticle extends VerticleBase {
     var issuer = new CredentialIssuer(keys, env.clock());
     var initial =
         new InitialCredentialStore(vertx, Path.of(requireSetting("dataDir")), credentials, issuer);
+    var index = new CredentialIndex(env, credentials);
     var resolver =
-        new CredentialResolver(credentials, issuer, initial, config().getString("adminToken"));
+        new CredentialResolver(
+            credentials, index, issuer, initial, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
     var sessions = new BrowserSessionCodec(keys, env.clock());
     var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
     return initial
         .load()
+        .compose(_ -> index.refresh())
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
           bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
@@ -87,11 +92,18 @@ public final class AccessVerticle extends VerticleBase {
           bus.handle(AccessContract.CREATE_USER, users::create);
           bus.handle(AccessContract.LIST_USERS, _ -> users.list());
           bus.handle(AccessContract.REMOVE_USER, handler::removeUser);
-          bus.handle(AccessContract.CREATE_CREDENTIAL, handler::createCredential);
+          bus.handle(
+              AccessContract.CREATE_CREDENTIAL,
+              request -> handler.createCredential(request).eventually(index::refreshAllNodes));
+          bus.handle(
+              AccessContract.REFRESH_CREDENTIAL_INDEX,
+              _ -> index.refresh().map(new EmptyResponse()));
           bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
           bus.handle(AccessContract.SET_GRANTS, handler::setGrants);
           bus.handle(AccessContract.REMOVE_CREDENTIAL, handler::removeCredential);
-          bus.handle(AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()), initial::create);
+          bus.handle(
+              AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
+              request -> initial.create(request).eventually(index::refreshAllNodes));
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
           bus.handle(
@@ -104,6 +116,7 @@ public final class AccessVerticle extends VerticleBase {
                   .every(REVOCATION_CHECK_INTERVAL)
                   .start();
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> fileCheck.runNow());
+          bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
               configured -> resolver.setConfiguredToken(configured.adminToken()));

@@ -1,5 +1,7 @@
 package io.kintsugi.access;
 
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
@@ -20,12 +22,16 @@ import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /// Stores tokens and S3 keys.
 final class CredentialRepository {
   private static final String INSERT =
       "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
           + " created, expires) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9";
+
+  /// What a client presents: the hash of a token, or an access key.
+  private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
 
   private final FeatureDatabase db;
 
@@ -79,6 +85,18 @@ final class CredentialRepository {
     }
     return db.query("SELECT * FROM credential WHERE id = $1 AND kind = $2", id, kind.label())
         .map(CredentialRepository::first);
+  }
+
+  Future<Set<String>> listNames() {
+    return db.query("SELECT " + NAME + " FROM credential")
+        .map(rows -> rows.stream().map(row -> row.getString(0)).collect(toUnmodifiableSet()));
+  }
+
+  /// Returns a value that changes whenever the result of [#listNames] does.
+  Future<String> checksumOfNames() {
+    return db.query(
+            "SELECT coalesce(sum(hashtextextended(" + NAME + ", 0)), 0)::text FROM credential")
+        .map(rows -> rows.iterator().next().getString(0));
   }
 
   Future<CredentialList> list(ListCredentials request) {

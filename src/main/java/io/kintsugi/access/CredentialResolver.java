@@ -9,7 +9,9 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,16 +23,19 @@ final class CredentialResolver {
   private static final long INITIAL_TOKEN_LOOKUP_SECONDS = 1;
 
   private final CredentialRepository repository;
+  private final CredentialIndex index;
   private final CredentialIssuer issuer;
   private final InitialCredentialStore initialCredentials;
   private @Nullable String configuredTokenHash;
 
   CredentialResolver(
       CredentialRepository repository,
+      CredentialIndex index,
       CredentialIssuer issuer,
       InitialCredentialStore initialCredentials,
       @Nullable String configuredToken) {
     this.repository = repository;
+    this.index = index;
     this.issuer = issuer;
     this.initialCredentials = initialCredentials;
     setConfiguredToken(configuredToken);
@@ -45,7 +50,7 @@ final class CredentialResolver {
         && Digests.constantTimeEquals(configuredTokenHash, request.sha256())) {
       return Future.succeededFuture(Principal.administrator("configured"));
     }
-    var lookup = repository.findToken(request.sha256());
+    var lookup = findIndexed(request.sha256(), repository::findToken);
     var initial = initialCredentials.findToken(request.sha256());
     if (initial.isPresent()) {
       lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
@@ -55,9 +60,24 @@ final class CredentialResolver {
   }
 
   Future<S3Key> findS3Key(FindS3Key request) {
-    return repository
-        .find(CredentialKind.S3_KEY, request.accessKey())
+    return findIndexed(request.accessKey(), id -> repository.find(CredentialKind.S3_KEY, id))
         .map(found -> decrypt(found.orElseThrow(CredentialResolver::unknown)));
+  }
+
+  private Future<Optional<StoredCredential>> findIndexed(
+      String name, Function<String, Future<Optional<StoredCredential>>> query) {
+    return index
+        .mayContain(name)
+        .compose(indexed ->
+            indexed
+                ? query
+                    .apply(name)
+                    .onSuccess(found -> {
+                      if (found.isEmpty()) {
+                        index.onStaleEntry();
+                      }
+                    })
+                : Future.succeededFuture(Optional.empty()));
   }
 
   private S3Key decrypt(StoredCredential stored) {

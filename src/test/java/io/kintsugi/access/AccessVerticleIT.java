@@ -8,6 +8,7 @@ import static io.kintsugi.contract.access.Permission.MONITORING_READ;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
@@ -44,6 +45,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -112,6 +114,43 @@ class AccessVerticleIT {
     client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
     assertFails(FailureCode.AUTH_ERROR, () -> findToken(narrowToken.secret()));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.credential().id()));
+  }
+
+  @Test
+  void madeUpCredentialsCauseNoQueriesOfTheirOwn() throws SQLException {
+    var key = issue(S3_KEY, "admin", null).credential().id();
+    // A sequence counts the statements that read the table, because each evaluates the view.
+    query(
+        database,
+        """
+        CREATE SEQUENCE access.reads;
+        ALTER TABLE access.credential RENAME TO stored;
+        CREATE VIEW access.credential AS
+          SELECT * FROM access.stored WHERE (SELECT nextval('access.reads')) > 0
+        """);
+    long startNanos = System.nanoTime();
+
+    for (int i = 0; i < 100; i++) {
+      var guess = "KS" + i;
+      assertFails(FailureCode.AUTH_ERROR, () -> findKey(guess));
+      assertFails(FailureCode.AUTH_ERROR, () -> findToken(guess));
+    }
+
+    long seconds = Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
+    assertThat(Long.parseLong(query(database, "SELECT last_value FROM access.reads")))
+        .isLessThanOrEqualTo(seconds + 2);
+    assertThat(findKey(key).principal().credentialId()).isEqualTo(key);
+  }
+
+  @Test
+  void credentialThatAnotherNodeStoredIsFoundWithoutAMessage() throws SQLException {
+    var token = issue(TOKEN, "admin", null);
+    var hash = Digests.sha256Hex("unannounced");
+    query(database, "UPDATE access.credential SET secret = '" + hash + "'");
+
+    await()
+        .ignoreExceptions()
+        .until(() -> findToken("unannounced").credentialId().equals(token.credential().id()));
   }
 
   @Test

@@ -16,9 +16,13 @@ import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -62,6 +66,40 @@ class BucketDocumentIT {
     catalog.call(CatalogTreeContract.DROP_TREE, new CatalogTreeContract.DropTree("files"));
     catalog.sql(create);
     assertThat(catalog.call(GET_BUCKET_DOCUMENTS, get).documents()).isEmpty();
+  }
+
+  @Test
+  void concurrentLookupsOfMadeUpNamesShareStatements() throws SQLException {
+    catalog.createBucket("real");
+    setPolicy("real");
+    // A sequence counts the statements, because each evaluates the view's subquery once.
+    catalog.sql("CREATE SEQUENCE tree_reads");
+    catalog.sql("ALTER TABLE tree RENAME TO stored_tree");
+    catalog.sql(
+        "CREATE VIEW tree AS SELECT * FROM stored_tree WHERE (SELECT nextval('tree_reads')) > 0");
+    try (var lock = catalog.connect();
+        var statement = lock.createStatement()) {
+      lock.setAutoCommit(false);
+      statement.execute("LOCK TABLE stored_tree");
+      var guesses =
+          IntStream.range(0, 500)
+              .mapToObj(
+                  i -> catalog.bus.request(GET_BUCKET_DOCUMENTS, new GetBucketDocuments("no-" + i)))
+              .toList();
+      var real = catalog.bus.request(GET_BUCKET_DOCUMENTS, new GetBucketDocuments("real"));
+      catalog.awaitLockWaiters(1);
+      lock.rollback();
+
+      assertThat(CatalogFixture.await(real).documents())
+          .containsOnlyKeys(BucketDocumentKind.POLICY);
+      CatalogFixture.await(Future.join(guesses).otherwiseEmpty().map(true));
+      assertThat(guesses)
+          .allMatch(guess -> KintsugiException.from(guess.cause()).is(FailureReason.BUCKET));
+      assertThat(catalog.sql("SELECT last_value FROM tree_reads")).isLessThan(100);
+    } finally {
+      catalog.sql("DROP VIEW tree");
+      catalog.sql("ALTER TABLE stored_tree RENAME TO tree");
+    }
   }
 
   @Test

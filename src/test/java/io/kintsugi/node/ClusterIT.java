@@ -23,6 +23,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /// Runs three nodes with four disks each and takes away the one that runs the journal (F3).
 class ClusterIT {
@@ -94,6 +96,24 @@ class ClusterIT {
         assertThat(store.find(bucket, "kept")).isNotNull();
         runCli(node, "tasks");
       }
+    }
+  }
+
+  @Test
+  void newKeyWorksAtOnceOnNodesThatHaveJustRefusedAMadeUpOne() throws Exception {
+    for (var node : cluster.nodesExcept()) {
+      assertThatThrownBy(() -> listBuckets(node, "KSMADEUP", "secret")).hasMessageContaining("403");
+    }
+    var key = cluster.node("n1").rest().post("/api/v1/keys", "{\"grants\":{\"*\":\"read\"}}");
+    for (var node : cluster.nodesExcept()) {
+      listBuckets(node, key.findPath("access_key").asText(), key.findPath("secret_key").asText());
+    }
+  }
+
+  private static void listBuckets(RunningNode node, String accessKey, String secretKey) {
+    var key = StaticCredentialsProvider.create(AwsBasicCredentials.create(accessKey, secretKey));
+    try (var s3 = new NodeS3Client(node.s3Url(), key)) {
+      s3.client().listBuckets();
     }
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.bucket;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.RequestBatcher;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.VersioningMode;
@@ -21,7 +22,9 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Stores the configuration documents of buckets and trees.
@@ -35,16 +38,17 @@ public final class BucketDocumentRepository {
   /// Returns no row for an unknown name. A bucket's retention policy sorts after the global one.
   private static final String FIND =
       """
-      WITH owner AS (
-        SELECT true AS regular FROM bucket WHERE name = $1
-        UNION ALL SELECT false FROM tree WHERE name = $1)
-      SELECT d.kind, d.content FROM owner LEFT JOIN bucket_document d ON d.bucket = $1
-      UNION ALL (
-        SELECT 'lifecycle', p.json FROM owner, policy p
-         WHERE owner.regular AND CASE WHEN p.name IN ('retention', 'retention/' || $1)
-               THEN jsonb_array_length(p.json::jsonb -> 'rules') > 0 END
-           AND p.name IN ('retention', 'retention/' || $1)
-         ORDER BY p.name DESC LIMIT 1)
+      SELECT n.name, found.kind, found.content FROM unnest($1::text[]) n (name), LATERAL (
+        WITH owner AS (
+          SELECT true AS regular FROM bucket WHERE name = n.name
+          UNION ALL SELECT false FROM tree WHERE name = n.name)
+        SELECT d.kind, d.content FROM owner LEFT JOIN bucket_document d ON d.bucket = n.name
+        UNION ALL (
+          SELECT 'lifecycle', p.json FROM owner, policy p
+           WHERE owner.regular AND CASE WHEN p.name IN ('retention', 'retention/' || n.name)
+                 THEN jsonb_array_length(p.json::jsonb -> 'rules') > 0 END
+             AND p.name IN ('retention', 'retention/' || n.name)
+           ORDER BY p.name DESC LIMIT 1)) found
       """;
 
   private static final String UPSERT =
@@ -66,24 +70,37 @@ public final class BucketDocumentRepository {
           + " FROM bucket_name_hold WHERE bucket = $1 ORDER BY expires DESC LIMIT 1";
 
   private final Database db;
+  private final RequestBatcher<String, List<Row>> lookups =
+      new RequestBatcher<>((_, names) -> findAll(names));
 
   public BucketDocumentRepository(Database db) {
     this.db = db;
   }
 
+  /// Concurrent lookups share one statement. Anonymous clients choose the names, and could
+  /// otherwise occupy every connection with buckets that do not exist.
   public Future<StoredBucketDocuments> get(GetBucketDocuments request) {
-    return db.query(FIND, BucketRepository.requireStorableName(request.bucket()))
+    return lookups
+        .submit("", BucketRepository.requireStorableName(request.bucket()))
         .map(rows -> {
-          if (rows.size() == 0) {
+          if (rows.isEmpty()) {
             throw CatalogErrors.bucketNotFound(request.bucket());
           }
           var documents = new HashMap<BucketDocumentKind, String>();
           for (var row : rows) {
-            if (row.getString(0) != null) {
-              documents.put(BucketDocumentKind.ofStoredName(row.getString(0)), row.getString(1));
+            if (row.getString(1) != null) {
+              documents.put(BucketDocumentKind.ofStoredName(row.getString(1)), row.getString(2));
             }
           }
           return new StoredBucketDocuments(documents);
+        });
+  }
+
+  private Future<List<List<Row>>> findAll(List<String> names) {
+    return db.query(FIND, (Object) names.stream().distinct().toArray(String[]::new))
+        .map(rows -> {
+          var byName = rows.stream().collect(Collectors.groupingBy(row -> row.getString(0)));
+          return names.stream().map(name -> byName.getOrDefault(name, List.of())).toList();
         });
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.RequestBatcher;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;

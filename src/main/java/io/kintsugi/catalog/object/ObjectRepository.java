@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.RequestBatcher;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;

@@ -61,6 +61,11 @@ public final class AccessContract {
       new RpcMethod<>(
           "access.call.find-s3-key.v1", FindS3Key.class, S3Key.class, LOOKUP_TIMEOUT_MILLIS);
 
+  /// Tells a node that a credential was issued, and completes when the node accepts it.
+  public static final RpcMethod<CredentialsChanged, EmptyResponse> REFRESH_CREDENTIAL_INDEX =
+      new RpcMethod<>(
+          "access.call.refresh-credential-index.v1", CredentialsChanged.class, EmptyResponse.class);
+
   /// Fails with CONFLICT if the user exists.
   public static final RpcMethod<CreateUser, User> CREATE_USER =
       new RpcMethod<>("access.call.create-user.v1", CreateUser.class, User.class);

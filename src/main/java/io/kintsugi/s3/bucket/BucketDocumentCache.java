@@ -12,22 +12,26 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and writes bucket documents for one gateway instance, and caches them for a second.
 ///
 /// A change on this node waits until every instance has dropped its entry, so the next request sees
 /// it. A change on another node takes effect through its event or, if that is lost, when the entry
-/// expires. Concurrent requests share one load. Failures and missing buckets are not cached.
+/// expires. Concurrent requests share one load. Failures and missing buckets are not cached, and
+/// loads in progress are kept apart, so that made-up names cannot evict a bucket.
 public final class BucketDocumentCache {
   private static final long TTL_NANOS = CatalogAttributeContract.DOCUMENT_TTL.toNanos();
   private static final long MAX_CHARS = 4L * 1024 * 1024;
   private static final int ENTRY_OVERHEAD_CHARS = 512;
+  private static final int MAX_NAME_LENGTH = 63;
 
   /// @param loadStartNanos the documents reflect every change that was committed before this time
   private record Entry(long loadStartNanos, Future<BucketDocuments> documents) {
     int weight() {
-      return ENTRY_OVERHEAD_CHARS + (documents.succeeded() ? documents.result().totalChars() : 0);
+      return ENTRY_OVERHEAD_CHARS + documents.result().totalChars();
     }
   }
 
@@ -38,6 +42,7 @@ public final class BucketDocumentCache {
           .maximumWeight(MAX_CHARS)
           .<String, Entry>weigher((_, entry) -> entry.weight())
           .build();
+  private final Map<String, Entry> loading = new HashMap<>();
 
   public BucketDocumentCache(RuntimeEnvironment env) {
     this.env = env;
@@ -45,18 +50,26 @@ public final class BucketDocumentCache {
         .handle(
             CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
             changed -> {
-              entries.invalidate(changed.bucket());
+              invalidate(changed.bucket());
               return Future.succeededFuture(new EmptyResponse());
             });
     env.bus()
         .subscribe(
             CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
-            changed -> entries.invalidate(changed.bucket()));
+            changed -> invalidate(changed.bucket()));
+  }
+
+  private void invalidate(String bucket) {
+    entries.invalidate(bucket);
+    loading.remove(bucket);
   }
 
   /// Never fails; see [BucketDocuments#isAvailable].
   public Future<BucketDocuments> get(String bucket) {
-    var entry = entries.getIfPresent(bucket);
+    if (bucket.length() > MAX_NAME_LENGTH) {
+      return Future.succeededFuture(BucketDocuments.NONE);
+    }
+    var entry = loading.containsKey(bucket) ? loading.get(bucket) : entries.getIfPresent(bucket);
     if (entry == null || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
       return load(bucket, entry == null ? null : entry.documents().result());
     }
@@ -82,13 +95,16 @@ public final class BucketDocumentCache {
                   : BucketDocuments.unavailable(failure);
             });
     var entry = new Entry(startNanos, documents);
-    entries.put(bucket, entry);
+    loading.put(bucket, entry);
     return documents.onSuccess(loaded -> {
+      // A load that was invalidated or superseded may have read the state before a change.
+      if (!loading.remove(bucket, entry)) {
+        return;
+      }
       if (loaded.isAvailable() && loaded.exists()) {
-        // Weighs the entry again, now that its size is known.
-        entries.asMap().replace(bucket, entry, entry);
+        entries.put(bucket, entry);
       } else {
-        entries.asMap().remove(bucket, entry);
+        entries.invalidate(bucket);
       }
     });
   }

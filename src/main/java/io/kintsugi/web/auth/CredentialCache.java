@@ -20,15 +20,13 @@ import java.util.function.LongSupplier;
 /// A result is used for at most [#MAX_AGE], counted from the start of its lookup. That bounds how
 /// long a revoked credential works on any node, even if the change event is lost or the database is
 /// unreachable. A credential in use is reloaded in the background before it reaches that age.
-/// Failures are not cached. Confined to one event loop.
+/// Failures are not cached, so made-up credentials evict nothing; the `access` verticle refuses
+/// them from memory. Confined to one event loop.
 public final class CredentialCache<V> {
   static final Duration MAX_AGE = Duration.ofMillis(1_500);
   static final Duration REFRESH_AGE = Duration.ofMillis(750);
 
   private static final int MAX_ENTRIES = 10_000;
-
-  /// Does not apply to cached credentials, so a flood of guesses cannot block their reload.
-  static final int MAX_PENDING_LOOKUPS = 256;
 
   private record Entry<T>(T value, long startNanos) {}
 
@@ -79,11 +77,6 @@ public final class CredentialCache<V> {
     var running = pending.get(key);
     if (running != null && !isOlder(running, now, MAX_AGE)) {
       return running.value();
-    }
-    if (pending.size() >= MAX_PENDING_LOOKUPS && entries.getIfPresent(key) == null) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "Too many credentials are being verified. Try again."));
     }
     var started = new Entry<>(lookup.apply(key), now);
     pending.put(key, started);

@@ -114,6 +114,29 @@ class BucketDocumentCacheTest {
   }
 
   @Test
+  void pendingLookupsOfMadeUpNamesDoNotEvictABucket() {
+    // The entry fits only while nothing else is in the cache.
+    stored = policy("x".repeat(4 * 1024 * 1024 - 600));
+    var cached = get();
+    stored = Promise.<StoredBucketDocuments>promise().future();
+
+    client.create(() -> {
+      for (int i = 0; i < 2_000; i++) {
+        cache.get("made-up-" + i / 20);
+      }
+      return true;
+    });
+
+    assertThat(client.create(() -> cache.get("bucket")).result()).isSameAs(cached);
+  }
+
+  @Test
+  void nameThatIsTooLongForABucketIsNotLookedUp() {
+    assertThat(client.runOnContext(() -> cache.get("b".repeat(64))).exists()).isFalse();
+    assertThat(loads).hasValue(0);
+  }
+
+  @Test
   void failedLoadFailsClosedAndIsNotCached() {
     get();
     time.advance(CatalogAttributeContract.DOCUMENT_TTL);

@@ -68,18 +68,14 @@ class CredentialCacheTest {
   }
 
   @Test
-  void floodOfGuessesIsBoundedAndDoesNotBlockKnownCredentials() {
-    cache.get("key");
-    lookups.getFirst().complete("valid");
-    for (int i = 0; i < CredentialCache.MAX_PENDING_LOOKUPS; i++) {
+  void pendingGuessesDoNotBlockACredentialThatIsNotCached() {
+    for (int i = 0; i < 5_000; i++) {
       cache.get("guess-" + i);
     }
-    nanos += CredentialCache.MAX_AGE.toNanos();
 
-    assertThat(cache.get("another-guess").failed()).isTrue();
     var request = cache.get("key");
-    lookups.getLast().complete("still valid");
-    assertThat(request.result()).isEqualTo("still valid");
+    lookups.getLast().complete("valid");
+    assertThat(request.result()).isEqualTo("valid");
   }
 
   @Test
