@@ -31,6 +31,7 @@ public final class ClusterKey {
 
   /// Selects a derived key.
   public enum Purpose {
+    BLOCK("kintsugi/block/1"),
     FOOTER("kintsugi/footer/1"),
     MARKER("kintsugi/marker/1"),
     JOURNAL("kintsugi/journal/1"),
@@ -77,18 +78,23 @@ public final class ClusterKey {
 
   /// Computes HMAC-SHA-256 with the key derived for `purpose`.
   public byte[] mac(Purpose purpose, byte[] source, int offset, int length) {
-    try {
-      var mac = Mac.getInstance(MAC_ALGORITHM);
-      mac.init(derivedKeys.get(purpose));
-      mac.update(source, offset, length);
-      return mac.doFinal();
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException(MAC_ALGORITHM + " is not available in this JDK", e);
-    }
+    var mac = newMac(purpose);
+    mac.update(source, offset, length);
+    return mac.doFinal();
   }
 
   public byte[] mac(Purpose purpose, byte[] source) {
     return mac(purpose, source, 0, source.length);
+  }
+
+  Mac newMac(Purpose purpose) {
+    try {
+      var mac = Mac.getInstance(MAC_ALGORITHM);
+      mac.init(derivedKeys.get(purpose));
+      return mac;
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(MAC_ALGORITHM + " is not available in this JDK", e);
+    }
   }
 
   /// Returns the AES key used by [SecretCipher].

@@ -23,7 +23,6 @@ public record SegmentManifest(
     @Nullable String etag,
     @Nullable String partMd5,
     List<String> shardSha256) {
-  public static final int FORMAT = 1;
   public static final int SHA256_CHARS = 64;
 
   static final int SIZE_DIGITS = 19;
@@ -62,9 +61,10 @@ public record SegmentManifest(
     return draft.segment().objectSizeBytes();
   }
 
-  /// Returns whether the header has the same write id, geometry and segment size.
+  /// Returns whether the header has the same format, write id, geometry and segment size.
   public boolean matches(ShardHeader header) {
-    return draft.writeId().equals(header.writeId())
+    return draft.format() == header.format()
+        && draft.writeId().equals(header.writeId())
         && draft.geometry().equals(header.geometry())
         && draft.segment().sizeBytes() == header.segmentBytes();
   }
@@ -83,7 +83,7 @@ public record SegmentManifest(
     var segment = draft.segment();
     var attributes = draft.attributes();
     return new CanonicalJsonWriter()
-        .putLong("format", FORMAT)
+        .putLong("format", draft.format().number())
         .putString("write_id", draft.writeId().toString())
         .putString("bucket", draft.bucket())
         .putString("key", draft.key())
@@ -127,7 +127,8 @@ public record SegmentManifest(
 
   private static SegmentManifest readFields(CanonicalJsonReader json)
       throws CanonicalJsonReader.MalformedJsonException {
-    if (json.readLong("format") != FORMAT) {
+    var format = ShardFormat.find(json.readLong("format"));
+    if (format == null) {
       throw new CanonicalJsonReader.UnknownFormatException();
     }
     var writeId = WriteId.parse(json.readString("write_id"));
@@ -154,7 +155,7 @@ public record SegmentManifest(
     var shards = json.readStrings("shards");
     json.finish();
     return new PartialManifest(
-            writeId, bucket, key, version, upload, segment, created, attributes, geometry)
+            format, writeId, bucket, key, version, upload, segment, created, attributes, geometry)
         .seal(etag, partMd5, shards);
   }
 

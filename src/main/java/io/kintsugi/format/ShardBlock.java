@@ -1,10 +1,17 @@
 package io.kintsugi.format;
 
+import io.kintsugi.format.ClusterKey.Purpose;
 import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /// Encodes and verifies the blocks of a shard. A block is a 64-byte header that identifies its
-/// write, shard and position, followed by the payload. One CRC32C covers both.
+/// write, shard and position, followed by the payload.
+///
+/// A CRC32C over both detects accidental damage. In [ShardFormat#TAGGED], the header ends in a tag
+/// that an origin cannot compute: HMAC-SHA-256 of the header fields and the payload, truncated to
+/// 192 bits. The tag is deterministic, so a heal reproduces the original bytes.
 public final class ShardBlock {
   private static final int MAGIC = 0x4B54424B; // KTBK
   private static final int MAGIC_OFFSET = 4;
@@ -14,7 +21,8 @@ public final class ShardBlock {
   private static final int K_OFFSET = 33;
   private static final int M_OFFSET = 34;
   private static final int PAYLOAD_LENGTH_OFFSET = 36;
-  private static final int RESERVED_OFFSET = 40;
+  private static final int TAG_OFFSET = 40;
+  private static final int TAG_BYTES = 24;
 
   private ShardBlock() {}
 
@@ -28,87 +36,46 @@ public final class ShardBlock {
     WRONG_INDEX,
     WRONG_GEOMETRY,
     WRONG_NUMBER,
-    BAD_RESERVED
+    BAD_RESERVED,
+    /// The checksum matches, but the block is not the one that was written.
+    NOT_AUTHENTIC
   }
 
-  /// Writes the block header at `offset`. The payload must already be at `offset + 64`.
+  /// Writes the block header at `offset`. The payload must already be at `offset + 64`, and must be
+  /// authentic, because the tag vouches for it.
   public static void encodeHeader(
-      byte[] buffer,
-      int offset,
-      WriteId writeId,
-      int index,
-      int k,
-      int m,
-      long blockNumber,
-      int payloadBytes) {
-    var head = ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES);
-    putFields(head, writeId, index, k, m, blockNumber, payloadBytes);
-    head.putInt(
-        offset,
-        checksum(ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes)));
-  }
-
-  /// Writes the header of a block whose payload is not available yet.
-  ///
-  /// @return the running checksum; update it with the payload and pass it to [#seal]
-  public static CRC32C begin(byte[] block, ShardHeader header, int blockNumber) {
+      byte[] buffer, int offset, ShardHeader header, int blockNumber, ClusterKey key) {
     int payloadBytes = header.layout().cellBytes(blockNumber);
-    putFields(
-        ByteBuffer.wrap(block),
-        header.writeId(),
-        header.index(),
-        header.k(),
-        header.m(),
-        blockNumber,
-        payloadBytes);
-    var checksum = new CRC32C();
-    checksum.update(block, MAGIC_OFFSET, StripeLayout.BLOCK_HEADER_BYTES - MAGIC_OFFSET);
-    return checksum;
+    var block =
+        ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes).slice();
+    block.putInt(0).putInt(MAGIC).putLong(blockNumber);
+    block.putLong(header.writeId().session()).putLong(header.writeId().counter());
+    block.put((byte) header.index()).put((byte) header.k()).put((byte) header.m()).put((byte) 0);
+    block.putInt(payloadBytes).rewind();
+    block.put(TAG_OFFSET, header.isTagged() ? tag(block, key) : new byte[TAG_BYTES]);
+    block.putInt(0, checksum(block));
   }
 
-  /// Stores the final checksum in a block started with [#begin].
-  public static void seal(byte[] block, CRC32C checksum) {
-    ByteBuffer.wrap(block).putInt((int) checksum.getValue());
-  }
-
-  private static void putFields(
-      ByteBuffer head,
-      WriteId writeId,
-      int index,
-      int k,
-      int m,
-      long blockNumber,
-      int payloadBytes) {
-    head.putInt(0).putInt(MAGIC).putLong(blockNumber);
-    head.putLong(writeId.session()).putLong(writeId.counter());
-    head.put((byte) index).put((byte) k).put((byte) m).put((byte) 0).putInt(payloadBytes);
-    head.putLong(0).putLong(0).putLong(0);
-  }
-
-  /// Verifies a block's checksum and compares its header with the expected values.
+  /// Verifies the buffer's remaining bytes, including the tag, without changing its position.
+  ///
+  /// @param header decides whether there is a tag, so it must come from the catalog or an authentic
+  ///   manifest, never from the shard
   public static BlockStatus verify(
-      byte[] buffer,
-      int offset,
-      int length,
-      WriteId writeId,
-      int index,
-      int k,
-      int m,
-      long blockNumber,
-      int payloadBytes) {
-    var block = ByteBuffer.wrap(buffer, offset, length);
-    return verify(block, writeId, index, k, m, blockNumber, payloadBytes);
+      ByteBuffer block, ShardHeader header, int blockNumber, ClusterKey key) {
+    var status = verifyChecksum(block, header, blockNumber);
+    if (status != BlockStatus.GOOD || !header.isTagged()) {
+      return status;
+    }
+    var bytes = block.slice();
+    var stored = new byte[TAG_BYTES];
+    bytes.get(TAG_OFFSET, stored);
+    return MessageDigest.isEqual(tag(bytes, key), stored) ? status : BlockStatus.NOT_AUTHENTIC;
   }
 
-  /// Verifies the buffer's remaining bytes without changing its position.
-  public static BlockStatus verify(
-      ByteBuffer block,
-      WriteId writeId,
-      int index,
-      int k,
-      int m,
-      long blockNumber,
-      int payloadBytes) {
+  /// Verifies the checksum and the header fields, but not the tag. This detects a forgery only
+  /// together with the shard's SHA-256.
+  public static BlockStatus verifyChecksum(ByteBuffer block, ShardHeader header, int blockNumber) {
+    int payloadBytes = header.layout().cellBytes(blockNumber);
     if (block.remaining() != StripeLayout.BLOCK_HEADER_BYTES + payloadBytes) {
       return BlockStatus.WRONG_LENGTH;
     }
@@ -119,14 +86,14 @@ public final class ShardBlock {
     if (head.getInt(0) != checksum(block)) {
       return BlockStatus.BAD_CHECKSUM;
     }
-    if (head.getLong(WRITE_ID_OFFSET) != writeId.session()
-        || head.getLong(WRITE_ID_OFFSET + Long.BYTES) != writeId.counter()) {
+    if (head.getLong(WRITE_ID_OFFSET) != header.writeId().session()
+        || head.getLong(WRITE_ID_OFFSET + Long.BYTES) != header.writeId().counter()) {
       return BlockStatus.WRONG_WRITE;
     }
-    if (head.get(INDEX_OFFSET) != index) {
+    if (head.get(INDEX_OFFSET) != header.index()) {
       return BlockStatus.WRONG_INDEX;
     }
-    if (head.get(K_OFFSET) != k || head.get(M_OFFSET) != m) {
+    if (head.get(K_OFFSET) != header.k() || head.get(M_OFFSET) != header.m()) {
       return BlockStatus.WRONG_GEOMETRY;
     }
     if (head.getLong(NUMBER_OFFSET) != blockNumber) {
@@ -135,27 +102,22 @@ public final class ShardBlock {
     if (head.getInt(PAYLOAD_LENGTH_OFFSET) != payloadBytes) {
       return BlockStatus.WRONG_LENGTH;
     }
-    return isReservedZero(head) ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
+    boolean reservedZero = head.get(M_OFFSET + 1) == 0 && (header.isTagged() || isTagZero(head));
+    return reservedZero ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
   }
 
-  /// Verifies a block of the shard described by `header`.
-  public static BlockStatus verify(
-      byte[] buffer, int offset, int length, ShardHeader header, int blockNumber) {
-    return verify(ByteBuffer.wrap(buffer, offset, length), header, blockNumber);
+  private static boolean isTagZero(ByteBuffer head) {
+    return head.getLong(TAG_OFFSET) == 0
+        && head.getLong(TAG_OFFSET + 8) == 0
+        && head.getLong(TAG_OFFSET + 16) == 0;
   }
 
-  /// Verifies the buffer's remaining bytes without changing its position.
-  public static BlockStatus verify(ByteBuffer block, ShardHeader header, int blockNumber) {
-    int payload = header.layout().cellBytes(blockNumber);
-    return verify(
-        block, header.writeId(), header.index(), header.k(), header.m(), blockNumber, payload);
-  }
-
-  private static boolean isReservedZero(ByteBuffer head) {
-    return head.get(M_OFFSET + 1) == 0
-        && head.getLong(RESERVED_OFFSET) == 0
-        && head.getLong(RESERVED_OFFSET + 8) == 0
-        && head.getLong(RESERVED_OFFSET + 16) == 0;
+  /// @param block starts at index 0
+  private static byte[] tag(ByteBuffer block, ClusterKey key) {
+    var mac = key.newMac(Purpose.BLOCK);
+    mac.update(block.slice(MAGIC_OFFSET, TAG_OFFSET - MAGIC_OFFSET));
+    mac.update(block.duplicate().position(StripeLayout.BLOCK_HEADER_BYTES));
+    return Arrays.copyOf(mac.doFinal(), TAG_BYTES);
   }
 
   private static int checksum(ByteBuffer block) {

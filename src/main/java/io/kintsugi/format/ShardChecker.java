@@ -220,7 +220,8 @@ public final class ShardChecker {
       section = Section.DONE;
       return;
     }
-    var status = ShardBlock.verify(source, header, nextBlock);
+    // The digest covers the tags, so computing them as well would only double the work.
+    var status = ShardBlock.verifyChecksum(source, header, nextBlock);
     if (status != ShardBlock.BlockStatus.GOOD) {
       addDefect(new ShardDefect(ShardDefect.ofBlock(status), range.offset(), nextBlock));
       blocksIntact = false;

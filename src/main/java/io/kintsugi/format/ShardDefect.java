@@ -89,6 +89,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
       case BAD_CHECKSUM -> Reason.BLOCK_CHECKSUM;
       case WRONG_WRITE, WRONG_INDEX, WRONG_GEOMETRY, WRONG_NUMBER -> Reason.BLOCK_MISPLACED;
       case WRONG_LENGTH, BAD_RESERVED -> Reason.BLOCK_FIELDS;
+      case NOT_AUTHENTIC -> Reason.DIGEST_MISMATCH;
       case GOOD -> throw new IllegalArgumentException("An intact block has no defect reason");
     };
   }

@@ -20,7 +20,7 @@ public final class ShardDigest {
   }
 
   /// Adds the buffer's remaining bytes without changing its position.
-  void update(ByteBuffer source) {
+  public void update(ByteBuffer source) {
     sha256.update(source.duplicate());
   }
 

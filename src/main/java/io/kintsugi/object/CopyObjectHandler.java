@@ -26,6 +26,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.encryption.EncryptedObjectReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
+import io.kintsugi.object.read.ReadPurpose;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
 import io.kintsugi.object.write.WriteJob;
@@ -305,7 +306,9 @@ final class CopyObjectHandler {
 
     private Future<Void> transferStored(
         ByteRange.Slice stored, Function<Buffer, Future<Void>> target) {
-      return readers.open(entry, stored.offset(), stored.lengthBytes()).transferTo(target);
+      return readers
+          .open(entry, stored.offset(), stored.lengthBytes(), ReadPurpose.COPY)
+          .transferTo(target);
     }
 
     private Future<Void> checkCallerWaiting() {

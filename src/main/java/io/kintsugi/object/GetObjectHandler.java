@@ -20,6 +20,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.encryption.EncryptedObjectReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
+import io.kintsugi.object.read.ReadPurpose;
 import io.kintsugi.object.support.ForegroundLoadReporter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -121,7 +122,7 @@ final class GetObjectHandler {
 
   private Future<ObjectOpened> readFromShards(
       ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
-    var reader = readers.open(entry, range.offset(), range.lengthBytes());
+    var reader = readers.open(entry, range.offset(), range.lengthBytes(), ReadPurpose.DOWNLOAD);
     return memoryLimiter
         .acquire(
             ObjectDataReader.memoryBytes(entry, range.lengthBytes())

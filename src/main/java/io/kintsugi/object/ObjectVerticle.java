@@ -8,6 +8,7 @@ import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
+import io.kintsugi.object.read.BlockDigestCache;
 import io.kintsugi.object.read.HedgedReadController;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.support.BucketConfigCache;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// - `streamBudgetBytes`: the memory budget per instance. By default all instances share a quarter
 ///   of the heap.
 /// - `packs`: false to store every shard in its own file.
+/// - `verifyLocalTags`: false to let downloads skip the block tags of shards on local origins.
 public final class ObjectVerticle extends VerticleBase {
   private static final int SMALL_RESERVE_DIVISOR = 16;
 
@@ -75,7 +77,14 @@ public final class ObjectVerticle extends VerticleBase {
     var writers =
         new SegmentWriterContext(
             env, effectiveConfig, key, packPlacements, new PackWriteBatcher(env, packPlacements));
-    var readers = new ObjectReaderFactory(env, origins, hedging);
+    var readers =
+        new ObjectReaderFactory(
+            env,
+            origins,
+            hedging,
+            key,
+            new BlockDigestCache(env),
+            config().getBoolean("verifyLocalTags", true));
     var buckets = new BucketConfigCache(env);
     var limiter = new MemoryLimiter(env, budgetBytes(), budgetBytes() / SMALL_RESERVE_DIVISOR);
     var jobFactory = new WriteJobFactory(env, key);

@@ -41,6 +41,7 @@ import io.kintsugi.format.WriteId;
 import io.kintsugi.object.read.ManifestReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
+import io.kintsugi.object.read.ReadPurpose;
 import io.kintsugi.object.write.EtagHasher;
 import io.kintsugi.object.write.RedundancyPolicy;
 import io.kintsugi.object.write.SegmentSink;
@@ -285,8 +286,11 @@ final class RestripeHandler {
                 reservation.session(),
                 etagHasher);
     var reader =
-        readers.openPinned(
-            source, source.segments().getFirst().offset(), source.info().sizeBytes());
+        readers.open(
+            source,
+            source.segments().getFirst().offset(),
+            source.info().sizeBytes(),
+            ReadPurpose.RESTRIPE);
     return reader
         .transferTo(bytes -> {
           writer.append(bytes, 0);

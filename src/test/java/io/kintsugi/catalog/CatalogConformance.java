@@ -82,6 +82,7 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.format.ShardFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -314,7 +315,8 @@ abstract class CatalogConformance {
             digest,
             List.of(digest),
             200,
-            locations));
+            locations,
+            ShardFormat.CURRENT.number()));
   }
 
   private CommitObject commitRequest(String key, WritePrecondition condition) {

@@ -57,7 +57,7 @@ final class SegmentManifestTest {
         Attributes.of("text/plain", Map.of("expires", "0"), Map.of("b", "2", "a", "1", "B", "3"));
     assertThat(json(sealed(draft("a/b", attributes))).stripTrailing())
         .isEqualTo(
-            "{\"format\":1,\"write_id\":\"0123456789abcdeffedcba9876543210\","
+            "{\"format\":2,\"write_id\":\"0123456789abcdeffedcba9876543210\","
                 + "\"bucket\":\"photos\",\"key\":\"a/b\",\"version\":\"v-1\",\"upload\":null,"
                 + "\"part\":null,\"segment\":0,\"offset\":0,\"segment_size\":1000,\"last\":true,"
                 + "\"object_size\":1000,\"etag\":\""
@@ -139,7 +139,7 @@ final class SegmentManifestTest {
       delimiter = '|',
       quoteCharacter = '\0',
       value = {
-        "\"format\":1|\"format\": 1",
+        "\"format\":2|\"format\": 2",
         "\"part\":null,|",
         "\"k\":1|\"k\":01",
         "\"k\":1|\"k\":+1",
@@ -196,7 +196,7 @@ final class SegmentManifestTest {
   @Test
   void reportsNewerFormatAsUnknown() {
     String newer =
-        json(sealed(draft("a/b", Attributes.NONE))).replace("{\"format\":1", "{\"format\":2");
+        json(sealed(draft("a/b", Attributes.NONE))).replace("{\"format\":2", "{\"format\":3");
     assertThatThrownBy(() -> read(newer))
         .isInstanceOf(CanonicalJsonReader.UnknownFormatException.class);
   }

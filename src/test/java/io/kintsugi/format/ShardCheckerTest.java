@@ -249,7 +249,7 @@ final class ShardCheckerTest {
   @Test
   void newerHeaderFormatYieldsUnknownStatus() {
     var file = SMALL.clone();
-    file[9] = 2;
+    file[9] = 3;
     file[1000] = 1;
     var checksum = new CRC32C();
     checksum.update(file, 0, 124);
@@ -299,7 +299,9 @@ final class ShardCheckerTest {
   void capsDefectListButCountsAll() {
     var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
-    var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
+    var header =
+        ShardHeader.of(
+            ShardFormat.TAGGED, WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
     var checker = new ShardChecker(Depth.DEEP, ExpectedShard.of(header), KEYS, header.fileBytes());
     var zeros = new byte[ShardChecker.MAX_READ_BYTES];
     checker.accept(header.encodePadded(), 0, 4096);

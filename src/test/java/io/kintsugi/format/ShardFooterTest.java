@@ -72,7 +72,7 @@ final class ShardFooterTest {
   @Test
   void reportsNewerFormatAsUnknown() {
     var newer = FOOTER.clone();
-    newer["{\"format\":".length()] = '2';
+    newer["{\"format\":".length()] = '3';
     updateChecksum(newer);
     updateMac(newer);
     assertThat(ShardFooter.decode(newer, ShardSamples.KEYS)).isEqualTo(new Decoded.UnknownFormat());

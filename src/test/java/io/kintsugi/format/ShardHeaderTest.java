@@ -13,14 +13,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class ShardHeaderTest {
   private static final ShardHeader HEADER =
       ShardHeader.of(
-          ShardSamples.WRITE, 7, new StripeLayout(new ErasureGeometry(6, 2), 131_073), 1234);
+          ShardFormat.TAGGED,
+          ShardSamples.WRITE,
+          7,
+          new StripeLayout(new ErasureGeometry(6, 2), 131_073),
+          1234);
 
   @Test
   void layoutMatchesSpecification() {
     assertThat(HexFormat.of().formatHex(HEADER.encode(), 0, 56))
         .isEqualTo(
             "4b54534753485244" // KTSGSHRD
-                + "0001" // format
+                + "0002" // format
                 + "07060201" // index, k, m, matrix
                 + "0000"
                 + "0123456789abcdeffedcba9876543210"
@@ -54,7 +58,8 @@ final class ShardHeaderTest {
   /// Changes one byte and recomputes the checksum.
   @ParameterizedTest
   @CsvSource({
-    "9, 2, UNKNOWN_FORMAT",
+    "9, 0, UNKNOWN_FORMAT",
+    "9, 3, UNKNOWN_FORMAT",
     "13, 2, UNKNOWN_FORMAT",
     "10, 8, BAD_FIELDS",
     "10, 255, BAD_FIELDS",
@@ -83,7 +88,8 @@ final class ShardHeaderTest {
 
   @Test
   void constructorRejectsInconsistentFields() {
-    assertThatThrownBy(() -> new ShardHeader(ShardSamples.WRITE, 0, 1, 0, 10, 1, 9, 500))
+    assertThatThrownBy(
+            () -> new ShardHeader(ShardFormat.TAGGED, ShardSamples.WRITE, 0, 1, 0, 10, 1, 9, 500))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> HEADER.withIndex(8)).isInstanceOf(IllegalArgumentException.class);
   }

@@ -36,7 +36,13 @@ final class ShardSamples {
   }
 
   static PartialManifest draft(WriteId writeId, ErasureGeometry geometry, long size) {
+    return draft(ShardFormat.CURRENT, writeId, geometry, size);
+  }
+
+  static PartialManifest draft(
+      ShardFormat format, WriteId writeId, ErasureGeometry geometry, long size) {
     return new PartialManifest(
+        format,
         writeId,
         "photos",
         "2026/Ausflug/Bär \"1\".jpg",
@@ -60,7 +66,7 @@ final class ShardSamples {
     var bodies = new ArrayList<byte[]>();
     var digests = new ArrayList<String>();
     for (int index = 0; index < draft.geometry().n(); index++) {
-      var body = blocks(draft, index, data);
+      var body = blocks(draft, index, data, key);
       var digest = new ShardDigest(draft.header(index));
       digest.update(body, 0, body.length);
       bodies.add(body);
@@ -74,7 +80,7 @@ final class ShardSamples {
     return files;
   }
 
-  private static byte[] blocks(PartialManifest draft, int index, byte[] data) {
+  private static byte[] blocks(PartialManifest draft, int index, byte[] data, ClusterKey key) {
     var layout = draft.layout();
     var geometry = layout.geometry();
     int k = geometry.k();
@@ -87,8 +93,7 @@ final class ShardSamples {
       for (int i = 0; i < cell; i++) {
         block[StripeLayout.BLOCK_HEADER_BYTES + i] = symbol(layout, parityRow, index, s, i, data);
       }
-      ShardBlock.encodeHeader(
-          block, 0, draft.writeId(), index, geometry.k(), geometry.m(), s, cell);
+      ShardBlock.encodeHeader(block, 0, draft.header(index), s, key);
       out.writeBytes(block);
     }
     return out.toByteArray();

@@ -1,5 +1,6 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardStatus;
@@ -8,7 +9,6 @@ import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.heal.repair.FooterLocator;
 import io.kintsugi.testing.InMemoryDisk;
 import io.kintsugi.testing.StoredSegment;
 import java.util.ArrayList;
@@ -52,26 +52,22 @@ public final class HealFixture {
         .toList();
   }
 
-  /// Returns a shard with altered data but valid block checksums.
+  /// Returns a shard with altered data but valid checksums and tags, as a faulty writer would.
   public static byte[] forge(StoredSegment stored, int index) {
     var bytes = stored.files().get(index).clone();
-    var striping = FooterLocator.header(stored.segment(), index).layout();
     bytes[StripeLayout.FILE_HEADER_BYTES + StripeLayout.BLOCK_HEADER_BYTES + 5] ^= 1;
     ShardBlock.encodeHeader(
         bytes,
         StripeLayout.FILE_HEADER_BYTES,
-        WriteId.parse(stored.writeId()),
-        index,
-        stored.segment().layout().k(),
-        stored.segment().layout().m(),
+        ShardHeaders.of(stored.segment(), index),
         0,
-        striping.cellBytes(0));
+        StoredSegment.KEY);
     return bytes;
   }
 
   public static Map<Integer, List<byte[]>> blocks(
       StoredSegment stored, int firstStripe, int... indexes) {
-    var header = FooterLocator.header(stored.segment(), 0);
+    var header = ShardHeaders.of(stored.segment(), 0);
     var striping = header.layout();
     var blocks = new HashMap<Integer, List<byte[]>>();
     for (int index : indexes) {

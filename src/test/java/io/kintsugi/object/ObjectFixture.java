@@ -61,7 +61,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Provides a fake catalog, fake origins and a client for tests of the object verticle.
 public final class ObjectFixture extends VerticleBase {
-  static final ClusterKey KEY = ClusterKey.parse("5a".repeat(32));
+  public static final ClusterKey KEY = ClusterKey.parse("5a".repeat(32));
   private static final long TIMEOUT_SECONDS = 60;
 
   static final String BUCKET = "photos";

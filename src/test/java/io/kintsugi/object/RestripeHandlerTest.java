@@ -2,6 +2,7 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
@@ -12,10 +13,8 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.format.WriteId;
 import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -236,11 +235,8 @@ class RestripeHandlerTest extends ObjectTestBase {
     assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 
-  /// Corrupts a byte and recomputes the block checksum, so that the block still verifies.
+  /// Corrupts a byte and recomputes the block header, as a faulty writer would.
   private void forge(Segment segment, int index) {
-    var layout = segment.layout();
-    var stripeLayout =
-        new StripeLayout(new ErasureGeometry(layout.k(), layout.m()), segment.sizeBytes());
     fixture.flipBit(
         segment, index, StripeLayout.FILE_HEADER_BYTES + StripeLayout.BLOCK_HEADER_BYTES + 5);
     var file = fixture.shardFile(segment, segment.locations().get(index));
@@ -248,12 +244,9 @@ class RestripeHandlerTest extends ObjectTestBase {
     ShardBlock.encodeHeader(
         bytes,
         StripeLayout.FILE_HEADER_BYTES,
-        WriteId.parse(segment.writeId()),
-        index,
-        layout.k(),
-        layout.m(),
+        ShardHeaders.of(segment, index),
         0,
-        stripeLayout.cellBytes(0));
+        ObjectFixture.KEY);
     file.setBytes(0, bytes);
   }
 

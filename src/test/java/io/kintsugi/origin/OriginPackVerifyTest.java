@@ -28,8 +28,7 @@ import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.OriginMarker;
-import io.kintsugi.format.ShardBlock;
-import io.kintsugi.format.ShardHeader;
+import io.kintsugi.testing.BlockForgery;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -194,9 +193,7 @@ class OriginPackVerifyTest {
   @Test
   void forensicDetectsBlockWithForgedChecksum() throws Exception {
     var record = SHARDS.get(VICTIM).packed(0);
-    record[128 + 64 + 7] ^= 1;
-    var header = ((ShardHeader.Decoded.Ok) ShardHeader.decode(record, 0)).header();
-    ShardBlock.encodeHeader(record, 128, header.writeId(), 0, 1, 1, 0, header.lastCellBytes());
+    BlockForgery.forgePayload(record, 128);
     put(VICTIM, record);
     assertStatusByDepth(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
   }

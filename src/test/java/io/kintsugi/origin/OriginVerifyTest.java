@@ -29,9 +29,9 @@ import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.OriginMarker;
-import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.StripeLayout;
+import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.FakePolicyService;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -146,16 +146,7 @@ class OriginVerifyTest {
   void forensicDetectsBlockWithForgedChecksum() throws Exception {
     damage(file -> {
       var forged = flip(file, 9000);
-      var geometry = ShardFiles.GEOMETRY;
-      ShardBlock.encodeHeader(
-          forged,
-          4096,
-          SHARDS.writeId(),
-          0,
-          geometry.k(),
-          geometry.m(),
-          0,
-          StripeLayout.PAYLOAD_BYTES);
+      BlockForgery.updateChecksum(forged, 4096);
       return forged;
     });
     assertStatusByDepth(HEALTHY, HEALTHY, HEALTHY, CORRUPT);

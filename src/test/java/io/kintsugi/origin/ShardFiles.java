@@ -63,7 +63,7 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
     var bodies = new ArrayList<byte[]>();
     var checksums = new ArrayList<String>();
     for (int index = 0; index < geometry.n(); index++) {
-      var body = blocks(manifest, index);
+      var body = blocks(manifest, index, key);
       var digest = new ShardDigest(manifest.header(index));
       digest.update(body, 0, body.length);
       bodies.add(body);
@@ -82,16 +82,13 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
     return new ShardFiles(writeId, List.copyOf(files));
   }
 
-  private static byte[] blocks(PartialManifest manifest, int index) {
+  private static byte[] blocks(PartialManifest manifest, int index, ClusterKey key) {
     var random = new Random(manifest.writeId().counter() * 31 + index);
     var out = new ByteArrayOutputStream();
     for (int block = 0; block < manifest.layout().stripes(); block++) {
       var bytes = new byte[manifest.layout().blockBytes(block)];
       random.nextBytes(bytes);
-      int payload = bytes.length - StripeLayout.BLOCK_HEADER_BYTES;
-      var geometry = manifest.geometry();
-      ShardBlock.encodeHeader(
-          bytes, 0, manifest.writeId(), index, geometry.k(), geometry.m(), block, payload);
+      ShardBlock.encodeHeader(bytes, 0, manifest.header(index), block, key);
       out.writeBytes(bytes);
     }
     return out.toByteArray();

@@ -13,6 +13,7 @@ import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
+import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
@@ -42,9 +43,23 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
       int sizeBytes,
       List<String> origins,
       String incarnation) {
+    return create(
+        ShardFormat.CURRENT, writeId, bucket, key, layout, sizeBytes, origins, incarnation);
+  }
+
+  public static StoredSegment create(
+      ShardFormat format,
+      WriteId writeId,
+      String bucket,
+      String key,
+      ErasureLayout layout,
+      int sizeBytes,
+      List<String> origins,
+      String incarnation) {
     var geometry = new ErasureGeometry(layout.k(), layout.m());
     var draft =
         new PartialManifest(
+            format,
             writeId,
             bucket,
             key,
@@ -85,7 +100,8 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             ShardDigest.ofFooter(footer),
             checksums,
             files.getFirst().length,
-            locations);
+            locations,
+            format.number());
     var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED);
     return new StoredSegment(row, files);
   }
@@ -151,8 +167,7 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
       ReedSolomonCodec.of(geometry.k(), geometry.m())
           .encode(blocks, StripeLayout.BLOCK_HEADER_BYTES, cell);
       for (int i = 0; i < geometry.n(); i++) {
-        ShardBlock.encodeHeader(
-            blocks[i], 0, draft.writeId(), i, geometry.k(), geometry.m(), s, cell);
+        ShardBlock.encodeHeader(blocks[i], 0, draft.header(i), s, KEY);
         bodies.get(i).writeBytes(blocks[i]);
       }
     }

@@ -33,7 +33,7 @@ public final class SegmentRowMapper {
   /// Columns of a segment `s`.
   static final String SEGMENT_COLUMNS =
       "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
-          + " s.footer_sha256, s.shard_sha256, s.shard_bytes";
+          + " s.footer_sha256, s.shard_sha256, s.shard_bytes, s.format";
 
   /// Columns of a segment `s` and one of its locations `l`.
   public static final String COLUMNS =
@@ -57,10 +57,10 @@ public final class SegmentRowMapper {
   private static final String INSERT_SEGMENTS =
       """
       INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
-                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed)
+                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, format)
       SELECT * FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
                            $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],
-                           $11::bytea[], $12::bigint[], $13::bool[])
+                           $11::bytea[], $12::bigint[], $13::bool[], $14::int[])
       """;
 
   private static final String INSERT_LOCATIONS =
@@ -76,7 +76,8 @@ public final class SegmentRowMapper {
   private static final int SHA256_BYTES = 32;
 
   private final UnnestParameters segments =
-      new UnnestParameters(ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL);
+      new UnnestParameters(
+          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, INT);
   private final UnnestParameters locations =
       new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
 
@@ -96,7 +97,8 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(segment.footerSha256())),
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
-          segment.locations().stream().allMatch(location -> location.packed() != null));
+          segment.locations().stream().allMatch(location -> location.packed() != null),
+          segment.format());
       for (var location : segment.locations()) {
         var packed = location.packed();
         locations.add(
@@ -168,7 +170,8 @@ public final class SegmentRowMapper {
         HEX.formatHex(row.getBuffer("footer_sha256").getBytes()),
         shardSha256,
         row.getLong("shard_bytes"),
-        locations);
+        locations,
+        row.getInteger("format"));
   }
 
   private static ShardLocation toLocation(Row row) {

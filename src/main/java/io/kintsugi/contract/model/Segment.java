@@ -1,5 +1,7 @@
 package io.kintsugi.contract.model;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import java.util.List;
 
 /// A contiguous range of an object version, and the unit of erasure coding, placement, scanning and
@@ -13,6 +15,7 @@ import java.util.List;
 /// @param footerSha256 the hex digest of the footer, which is identical in all shards
 /// @param shardSha256 the hex digest of each shard's header and blocks, by shard index
 /// @param shardBytes the size of each shard file
+/// @param format the number of the shard format. Readers trust it instead of the shard's header
 public record Segment(
     int ordinal,
     String writeId,
@@ -23,8 +26,11 @@ public record Segment(
     String footerSha256,
     List<String> shardSha256,
     long shardBytes,
-    List<ShardLocation> locations) {
+    List<ShardLocation> locations,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) int format) {
   public Segment {
+    // Journal entries for segments of format 1 may lack the field.
+    format = format == 0 ? 1 : format;
     shardSha256 = List.copyOf(shardSha256);
     locations = List.copyOf(locations);
   }
@@ -40,6 +46,7 @@ public record Segment(
         footerSha256,
         shardSha256,
         shardBytes,
-        newLocations);
+        newLocations,
+        format);
   }
 }

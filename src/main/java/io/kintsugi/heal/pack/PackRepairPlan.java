@@ -1,9 +1,11 @@
 package io.kintsugi.heal.pack;
 
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.Pure;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.PackRecord;
@@ -11,8 +13,8 @@ import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.heal.repair.FooterLocator;
 import io.kintsugi.heal.repair.HealClaim;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -67,7 +69,7 @@ public final class PackRepairPlan {
   /// @param record header, block and footer of the source; modified in place
   static @Nullable Map<Integer, byte[]> rebuild(
       Segment segment, int source, byte[] record, Set<Integer> damagedIndexes, KeyRing keys) {
-    var header = FooterLocator.header(segment, source);
+    var header = ShardHeaders.of(segment, source);
     int footerOffset = (int) PackRecord.toRecordOffset(header.layout().footerOffset());
     int blockBytes = footerOffset - ShardHeader.BYTES;
     boolean intact =
@@ -77,7 +79,11 @@ public final class PackRepairPlan {
                 .equals(segment.footerSha256())
             && ShardFooter.isAuthentic(record, footerOffset, record.length - footerOffset, keys)
             && (blockBytes == 0
-                || ShardBlock.verify(record, ShardHeader.BYTES, blockBytes, header, 0)
+                || ShardBlock.verify(
+                        ByteBuffer.wrap(record, ShardHeader.BYTES, blockBytes),
+                        header,
+                        0,
+                        keys.current())
                     == ShardBlock.BlockStatus.GOOD);
     if (!intact) {
       return null;
@@ -86,33 +92,24 @@ public final class PackRepairPlan {
     for (int index : damagedIndexes) {
       // The last copy reuses the source array.
       var copy = rebuilt.size() == damagedIndexes.size() - 1 ? record : record.clone();
-      rewriteShardIndex(copy, header, index, blockBytes);
+      rewriteHeaders(copy, header.withIndex(index), keys.current());
       rebuilt.put(index, copy);
     }
     return rebuilt;
   }
 
-  /// Copies share their payload and differ only in the shard index in their headers.
-  private static void rewriteShardIndex(
-      byte[] copy, ShardHeader header, int index, int blockBytes) {
-    System.arraycopy(header.withIndex(index).encode(), 0, copy, 0, ShardHeader.BYTES);
-    if (blockBytes > 0) {
-      ShardBlock.encodeHeader(
-          copy,
-          ShardHeader.BYTES,
-          header.writeId(),
-          index,
-          header.k(),
-          header.m(),
-          0,
-          header.layout().cellBytes(0));
+  /// Copies share their payload and differ only in their shard and block headers.
+  private static void rewriteHeaders(byte[] copy, ShardHeader header, ClusterKey key) {
+    System.arraycopy(header.encode(), 0, copy, 0, ShardHeader.BYTES);
+    if (header.blocks() > 0) {
+      ShardBlock.encodeHeader(copy, ShardHeader.BYTES, header, 0, key);
     }
   }
 
   /// Returns whether every copy matches its SHA-256 in the manifest.
   static boolean checksumsMatch(Segment segment, Map<Integer, byte[]> copies) {
     for (var copy : copies.entrySet()) {
-      var header = FooterLocator.header(segment, copy.getKey());
+      var header = ShardHeaders.of(segment, copy.getKey());
       int footerOffset = (int) PackRecord.toRecordOffset(header.layout().footerOffset());
       var digest = new ShardDigest(header);
       digest.update(copy.getValue(), ShardHeader.BYTES, footerOffset - ShardHeader.BYTES);

@@ -1,15 +1,12 @@
 package io.kintsugi.heal.repair;
 
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
-import io.kintsugi.format.ShardHeader;
-import io.kintsugi.format.StripeLayout;
-import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -47,16 +44,6 @@ public final class FooterLocator {
     this.shards = shards;
   }
 
-  /// Derives a shard's header from the catalog's segment record.
-  public static ShardHeader header(Segment segment, int index) {
-    var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
-    return ShardHeader.of(
-        WriteId.parse(segment.writeId()),
-        index,
-        new StripeLayout(geometry, segment.sizeBytes()),
-        segment.footerBytes());
-  }
-
   /// Tries the shards one at a time, starting with the preferred indexes.
   Future<Result> find(List<Integer> preferred) {
     var order = new ArrayList<Integer>();
@@ -78,7 +65,7 @@ public final class FooterLocator {
             env,
             location,
             shards.shardName(location),
-            header(segment, index).layout().footerOffset(),
+            ShardHeaders.of(segment, index).layout().footerOffset(),
             segment.footerBytes(),
             StreamTransport.SHARD_WINDOW_BYTES);
     return reader
@@ -100,7 +87,7 @@ public final class FooterLocator {
     return switch (ShardFooter.decode(footer, keys)) {
       case ShardFooter.Decoded.Ok(var manifest) ->
           manifest.shardSha256().equals(segment.shardSha256())
-                  && manifest.matches(header(segment, 0))
+                  && manifest.matches(ShardHeaders.of(segment, 0))
               ? new Found(Buffer.buffer(footer))
               : new Rejected("the manifest does not match the catalog");
       case ShardFooter.Decoded.UnknownKey _ ->

@@ -1,6 +1,7 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.common.ClientLoadMonitor;
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract;
@@ -182,7 +183,7 @@ public final class SegmentRepair {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
     }
-    var header = FooterLocator.header(segment, 0);
+    var header = ShardHeaders.of(segment, 0);
     var memory = memoryBudget.reserve(sources.size() + destinations.size());
     int windowBytes =
         throttle.isActive() ? StreamTransport.SHARD_WINDOW_BYTES : memory.windowBytes();
@@ -194,6 +195,7 @@ public final class SegmentRepair {
         new ShardReconstructor(
             env,
             header,
+            keys.current(),
             readers,
             targets,
             footer,

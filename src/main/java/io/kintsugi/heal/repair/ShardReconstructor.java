@@ -5,6 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.heal.throttle.HealThrottle;
@@ -31,6 +32,7 @@ final class ShardReconstructor {
 
   private final RuntimeEnvironment env;
   private final ShardHeader header;
+  private final ClusterKey key;
   private final Map<Integer, SourceShardReader> sources;
   private final List<ShardTarget> targets;
   private final byte[] footer;
@@ -64,6 +66,7 @@ final class ShardReconstructor {
   ShardReconstructor(
       RuntimeEnvironment env,
       ShardHeader header,
+      ClusterKey key,
       Map<Integer, SourceShardReader> sources,
       List<ShardTarget> targets,
       byte[] footer,
@@ -72,6 +75,7 @@ final class ShardReconstructor {
       HealThrottle throttle) {
     this.env = env;
     this.header = header;
+    this.key = key;
     this.sources = new TreeMap<>(sources);
     this.targets = targets;
     this.footer = footer;
@@ -159,7 +163,7 @@ final class ShardReconstructor {
     }
     var digests = new HashMap<Integer, ShardDigest>();
     activeTargets().forEach(target -> digests.put(target.index(), target.digest()));
-    env.compute(() -> StripeReconstructor.rebuild(header, firstStripe, blocks, digests))
+    env.compute(() -> StripeReconstructor.rebuild(header, key, firstStripe, blocks, digests))
         .onComplete(_ -> releaseBuffers(blocks))
         .onSuccess(rebuilt -> {
           if (!rebuilt.corruptSources().isEmpty()) {

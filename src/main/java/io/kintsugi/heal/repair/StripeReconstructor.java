@@ -2,11 +2,13 @@ package io.kintsugi.heal.repair;
 
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.erasure.ReedSolomonCodec;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.buffer.Buffer;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -33,6 +35,7 @@ final class StripeReconstructor {
   /// @param digests running digests by target index; updated by this call
   static RebuiltStripes rebuild(
       ShardHeader segmentHeader,
+      ClusterKey key,
       int firstStripe,
       Map<Integer, List<Buffer>> sources,
       Map<Integer, ShardDigest> digests) {
@@ -44,11 +47,11 @@ final class StripeReconstructor {
       var blocks = new TreeMap<Integer, byte[]>();
       sources.forEach(
           (index, sourceBlocks) -> blocks.put(index, copyToArray(sourceBlocks.get(position))));
-      var corruptSources = findCorruptSources(segmentHeader, firstStripe + i, blocks);
+      var corruptSources = findCorruptSources(segmentHeader, key, firstStripe + i, blocks);
       if (!corruptSources.isEmpty()) {
         return new RebuiltStripes(corruptSources, Map.of());
       }
-      var targetBlocks = rebuildStripe(segmentHeader, firstStripe + i, blocks, targets);
+      var targetBlocks = rebuildStripe(segmentHeader, key, firstStripe + i, blocks, targets);
       blocks.values().forEach(BlockBufferPool::release);
       digests.forEach((index, digest) -> {
         var block = targetBlocks.getOrDefault(index, EMPTY);
@@ -68,12 +71,12 @@ final class StripeReconstructor {
   }
 
   private static List<Integer> findCorruptSources(
-      ShardHeader segmentHeader, int stripe, Map<Integer, byte[]> sources) {
+      ShardHeader segmentHeader, ClusterKey key, int stripe, Map<Integer, byte[]> sources) {
     var corruptSources = new ArrayList<Integer>();
     sources.forEach((index, block) -> {
       var header = segmentHeader.withIndex(index);
-      if (ShardBlock.verify(block, 0, segmentHeader.layout().blockBytes(stripe), header, stripe)
-          != ShardBlock.BlockStatus.GOOD) {
+      var bytes = ByteBuffer.wrap(block, 0, header.layout().blockBytes(stripe));
+      if (ShardBlock.verify(bytes, header, stripe, key) != ShardBlock.BlockStatus.GOOD) {
         corruptSources.add(index);
       }
     });
@@ -81,7 +84,11 @@ final class StripeReconstructor {
   }
 
   private static Map<Integer, byte[]> rebuildStripe(
-      ShardHeader segmentHeader, int stripe, Map<Integer, byte[]> sources, List<Integer> targets) {
+      ShardHeader segmentHeader,
+      ClusterKey key,
+      int stripe,
+      Map<Integer, byte[]> sources,
+      List<Integer> targets) {
     var striping = segmentHeader.layout();
     int cellBytes = striping.cellBytes(stripe);
     var shards = new byte[segmentHeader.k() + segmentHeader.m()][];
@@ -108,15 +115,7 @@ final class StripeReconstructor {
           .rebuild(
               shards, sourceIndexes, missingIndexes, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
       for (int index : missing) {
-        ShardBlock.encodeHeader(
-            shards[index],
-            0,
-            segmentHeader.writeId(),
-            index,
-            segmentHeader.k(),
-            segmentHeader.m(),
-            stripe,
-            cellBytes);
+        ShardBlock.encodeHeader(shards[index], 0, segmentHeader.withIndex(index), stripe, key);
       }
     }
     return rebuilt;

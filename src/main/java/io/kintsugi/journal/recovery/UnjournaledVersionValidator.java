@@ -138,7 +138,8 @@ final class UnjournaledVersionValidator {
         reference.footerSha256(),
         reference.manifest().shardSha256(),
         reference.stored().sizeBytes(),
-        locations(byIndex, layout, draft, originIds));
+        locations(byIndex, layout, draft, originIds),
+        draft.format().number());
   }
 
   /// Missing shards get an unwritten location, so that they are healed.

@@ -27,7 +27,7 @@ public final class ObjectDataReader {
 
   private final ObjectReaderFactory factory;
   private final long endOffset;
-  private final boolean resumable;
+  private final ReadPurpose purpose;
   private final ReadDamageReporter damageReporter;
   private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
@@ -43,10 +43,10 @@ public final class ObjectDataReader {
       ObjectEntry entry,
       long offset,
       long lengthBytes,
-      boolean resumable) {
+      ReadPurpose purpose) {
     this.factory = factory;
     this.entry = entry;
-    this.resumable = resumable;
+    this.purpose = purpose;
     nextOffset = offset;
     endOffset = offset + lengthBytes;
     damageReporter = new ReadDamageReporter(factory.env(), entry.bucket(), entry.key());
@@ -84,7 +84,7 @@ public final class ObjectDataReader {
   }
 
   private Future<List<Buffer>> resumeIfRelocated(Throwable cause) {
-    if (closed || !resumable) {
+    if (closed || purpose == ReadPurpose.RESTRIPE) {
       return Future.failedFuture(cause);
     }
     var remaining = new ByteRange(nextOffset, endOffset - 1, null);
@@ -150,7 +150,7 @@ public final class ObjectDataReader {
     if (slice == null) {
       return null;
     }
-    var nextReader = new SegmentReader(factory, entry, slice, damageReporter);
+    var nextReader = new SegmentReader(factory, entry, slice, purpose, damageReporter);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();

@@ -5,13 +5,21 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.support.OriginStateCache;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up objects and opens readers that share one view of origin health and latency.
+///
+/// @param verifyLocalTags false if downloads skip the tags of segments that have only local origins
 public record ObjectReaderFactory(
-    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging) {
+    RuntimeEnvironment env,
+    OriginStateCache origins,
+    HedgedReadController hedging,
+    ClusterKey clusterKey,
+    BlockDigestCache blockDigests,
+    boolean verifyLocalTags) {
   /// Looks up a version. Segments outside a non-null `range` may be omitted.
   public Future<ObjectEntry> find(
       String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {
@@ -21,12 +29,8 @@ public record ObjectReaderFactory(
         .compose(_ -> env.bus().request(CatalogContract.FIND_OBJECT, request));
   }
 
-  public ObjectDataReader open(ObjectEntry entry, long offset, long lengthBytes) {
-    return new ObjectDataReader(this, entry, offset, lengthBytes, true);
-  }
-
-  /// Like [#open], but fails instead of resuming with segments other than those of `entry`.
-  public ObjectDataReader openPinned(ObjectEntry entry, long offset, long lengthBytes) {
-    return new ObjectDataReader(this, entry, offset, lengthBytes, false);
+  public ObjectDataReader open(
+      ObjectEntry entry, long offset, long lengthBytes, ReadPurpose purpose) {
+    return new ObjectDataReader(this, entry, offset, lengthBytes, purpose);
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.object.read;
 
+import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
@@ -7,15 +9,17 @@ import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -27,10 +31,15 @@ final class SegmentReader {
   private final ObjectReaderFactory factory;
   private final FindObject lookupRequest;
   private final Segment segment;
-  private final WriteId writeId;
+  private final ShardHeader header;
+  private final ReadPurpose purpose;
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
   private final List<ShardReplica> replicas = new ArrayList<>();
+
+  /// Null unless shards must be verified as a whole before their blocks are used.
+  private final @Nullable UntaggedShardSet untaggedShards;
+
   private @Nullable Future<Set<String>> pendingLookup;
   private boolean closed;
 
@@ -38,34 +47,80 @@ final class SegmentReader {
       ObjectReaderFactory factory,
       ObjectEntry entry,
       SegmentSlice slice,
+      ReadPurpose purpose,
       ReadDamageReporter damageReporter) {
     this.factory = factory;
+    this.purpose = purpose;
     this.damageReporter = damageReporter;
     segment = slice.segment();
     var segmentRange =
         new ByteRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
     lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
-    writeId = WriteId.parse(segment.writeId());
-    var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
-    range =
-        new StripeLayout(geometry, segment.sizeBytes()).range(slice.offset(), slice.lengthBytes());
+    header = ShardHeaders.of(segment, 0);
+    range = header.layout().range(slice.offset(), slice.lengthBytes());
     segment.locations().forEach(location -> replicas.add(new ShardReplica(location)));
+    untaggedShards =
+        purpose != ReadPurpose.DOWNLOAD && !header.isTagged() && header.blocks() > 1
+            ? new UntaggedShardSet(header.k(), availableReplicasByRank(), this::verifyWholeShard)
+            : null;
+  }
+
+  private List<ShardReplica> availableReplicasByRank() {
+    return replicas.stream()
+        .filter(this::isAvailable)
+        .sorted(
+            Comparator.comparing(
+                (ShardReplica replica) -> factory.hedging().rank(replica.location().originId()),
+                OriginRank::compareIgnoringLatency))
+        .toList();
+  }
+
+  private Future<BlockDigests> verifyWholeShard(ShardReplica replica) {
+    return closed
+        ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"))
+        : recordingFailure(replica, factory.blockDigests().get(segment, replica.location()));
   }
 
   StripeLayout.Range range() {
     return range;
   }
 
-  WriteId writeId() {
-    return writeId;
+  BlockVerifier verifier() {
+    if (header.isTagged()) {
+      return maySkipTags()
+          ? new BlockVerifier.ByChecksum(header)
+          : new BlockVerifier.ByTag(header, factory.clusterKey());
+    }
+    if (untaggedShards != null) {
+      return new BlockVerifier.ByBlockDigest(header, untaggedShards.digestsByIndex());
+    }
+    return header.blocks() == 1
+        ? new BlockVerifier.ByShardDigest(header, segment.shardSha256())
+        : new BlockVerifier.ByChecksum(header);
+  }
+
+  private boolean maySkipTags() {
+    return purpose == ReadPurpose.DOWNLOAD
+        && !factory.verifyLocalTags()
+        && replicas.stream().allMatch(this::isOnLocalOrigin);
+  }
+
+  private boolean isOnLocalOrigin(ShardReplica replica) {
+    var state = factory.origins().find(replica.location().originId());
+    return state != null && state.kind() == OriginKind.LOCAL;
   }
 
   List<ShardReplica> replicas() {
     return replicas;
   }
 
-  /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
   boolean isReadable(ShardReplica replica) {
+    return isAvailable(replica)
+        && (untaggedShards == null || untaggedShards.isVerified(replica.location().index()));
+  }
+
+  /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
+  private boolean isAvailable(ShardReplica replica) {
     return replica.location().durable()
         && replica.failureStatus() == null
         && !factory.origins().isFromPreviousIncarnation(replica.location());
@@ -76,6 +131,26 @@ final class SegmentReader {
   }
 
   Future<List<Buffer>> read(int stripe) {
+    var shards = untaggedShards;
+    return shards == null
+        ? readStripe(stripe)
+        : shards.verify(header.k()).compose(_ -> readFromVerified(shards, stripe));
+  }
+
+  /// If one of the verified shards fails, verifies the others and tries again.
+  private Future<List<Buffer>> readFromVerified(UntaggedShardSet shards, int stripe) {
+    int verifiedBefore = shards.verifiedCount();
+    return readStripe(stripe)
+        .recover(cause ->
+            shards
+                .verify(header.geometry().n())
+                .compose(_ ->
+                    shards.verifiedCount() > verifiedBefore
+                        ? readStripe(stripe)
+                        : Future.failedFuture(cause)));
+  }
+
+  private Future<List<Buffer>> readStripe(int stripe) {
     return new StripeReader(factory.env(), factory.hedging(), this, stripe).read();
   }
 
@@ -83,11 +158,13 @@ final class SegmentReader {
   ///
   /// @param lastResort true if no other replica can supply the block
   Future<Buffer> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
-    return streamFor(replica, stripe, lastResort)
-        .readBlock(stripe)
-        .recover(cause ->
-            recordFailure(replica, KintsugiException.from(cause))
-                .compose(_ -> Future.failedFuture(cause)));
+    return recordingFailure(replica, streamFor(replica, stripe, lastResort).readBlock(stripe));
+  }
+
+  private <T> Future<T> recordingFailure(ShardReplica replica, Future<T> read) {
+    return read.recover(cause ->
+        recordFailure(replica, KintsugiException.from(cause))
+            .compose(_ -> Future.failedFuture(cause)));
   }
 
   private ShardBlockStream streamFor(ShardReplica replica, int stripe, boolean lastResort) {
@@ -103,7 +180,8 @@ final class SegmentReader {
     }
     var location = replica.location();
     var name =
-        StoragePaths.shardPath(writeId, location.index(), WriteId.parse(location.attemptId()));
+        StoragePaths.shardPath(
+            header.writeId(), location.index(), WriteId.parse(location.attemptId()));
     var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
     var stream =
         new ShardBlockStream(factory.env(), segment, range.layout(), location, name, blocks);

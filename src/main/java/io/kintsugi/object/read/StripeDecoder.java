@@ -6,7 +6,6 @@ import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.erasure.ReedSolomonCodec;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.format.WriteId;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +14,7 @@ import java.util.stream.IntStream;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
 public record StripeDecoder(
-    WriteId writeId, StripeLayout stripeLayout, int stripe, int from, int to) {
+    BlockVerifier verifier, StripeLayout stripeLayout, int stripe, int from, int to) {
   /// An unverified block and its shard index.
   public record SourceBlock(int index, Buffer block) {}
 
@@ -36,7 +35,7 @@ public record StripeDecoder(
   public Outcome decode(List<SourceBlock> sources) {
     var findings = new ArrayList<Finding>();
     for (var source : sources) {
-      var verdict = verify(source);
+      var verdict = verifier.verify(source.index(), stripe, ZeroCopyBuffers.view(source.block()));
       if (verdict != ShardBlock.BlockStatus.GOOD) {
         findings.add(new Finding(source.index(), verdict));
       }
@@ -51,9 +50,17 @@ public record StripeDecoder(
                 : index -> sources.get(index - firstCell()).block()));
   }
 
+  /// Returns the number of bytes that [#decode] must hash or reconstruct. Checksums do not count:
+  /// they cost less than a thread switch, and far less than sending the data.
+  int costBytes(List<SourceBlock> sources) {
+    return verifier.authenticates() || needsRebuild(sources)
+        ? sources.size() * stripeLayout.cellBytes(stripe)
+        : 0;
+  }
+
   /// Returns false if the sources are exactly the cells of the range. With k = 1, every shard is a
   /// full replica.
-  boolean needsRebuild(List<SourceBlock> sources) {
+  private boolean needsRebuild(List<SourceBlock> sources) {
     return stripeLayout.geometry().k() > 1
         && (sources.size() != lastCell() - firstCell() + 1
             || sources.getFirst().index() != firstCell()
@@ -66,18 +73,6 @@ public record StripeDecoder(
 
   private int lastCell() {
     return (to - 1) / stripeLayout.cellBytes(stripe);
-  }
-
-  private ShardBlock.BlockStatus verify(SourceBlock source) {
-    var geometry = stripeLayout.geometry();
-    return ShardBlock.verify(
-        ZeroCopyBuffers.view(source.block()),
-        writeId,
-        source.index(),
-        geometry.k(),
-        geometry.m(),
-        stripe,
-        stripeLayout.cellBytes(stripe));
   }
 
   /// Returns the block of each data shard that overlaps the range. The codec works on arrays.

@@ -322,16 +322,14 @@ final class StripeReader {
     var range = segment.range();
     var decoder =
         new StripeDecoder(
-            segment.writeId(), range.layout(), stripe, range.from(stripe), range.to(stripe));
+            segment.verifier(), range.layout(), stripe, range.from(stripe), range.to(stripe));
     var reads =
         replicas.stream()
             .map(replica ->
                 new StripeDecoder.SourceBlock(
                     replica.location().index(), Objects.requireNonNull(arrived.get(replica))))
             .toList();
-    // Checksums alone cost less than a thread switch, and far less than sending the data.
-    int rebuildBytes = decoder.needsRebuild(reads) ? k * range.layout().cellBytes(stripe) : 0;
-    OrderedComputeQueue.run(env, rebuildBytes, () -> decoder.decode(reads))
+    OrderedComputeQueue.run(env, decoder.costBytes(reads), () -> decoder.decode(reads))
         .onSuccess(outcome -> onDecoded(replicas, outcome))
         .onFailure(done::tryFail);
   }

@@ -52,8 +52,7 @@ final class SmallSegmentEncoder {
       if (blockBytes > 0) {
         System.arraycopy(
             body, 0, record, ShardHeader.BYTES + StripeLayout.BLOCK_HEADER_BYTES, body.length);
-        ShardBlock.encodeHeader(
-            record, ShardHeader.BYTES, draft.writeId(), index, 1, geometry.m(), 0, body.length);
+        ShardBlock.encodeHeader(record, ShardHeader.BYTES, header, 0, key);
       }
       var digest = new ShardDigest(header);
       digest.update(record, ShardHeader.BYTES, blockBytes);

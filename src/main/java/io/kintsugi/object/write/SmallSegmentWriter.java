@@ -219,7 +219,8 @@ public final class SmallSegmentWriter implements SegmentSink {
         replicas.shards().footerSha256(),
         replicas.shards().shardSha256(),
         replicas.header().fileBytes(),
-        sent.locations());
+        sent.locations(),
+        targetManifest.format().number());
   }
 
   @Override

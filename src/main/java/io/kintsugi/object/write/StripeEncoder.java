@@ -11,18 +11,14 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/// Computes the parity, block checksums and shard digests of one segment. It may run on any thread,
+/// Computes the parity, block headers and shard digests of one segment. It may run on any thread,
 /// but stripes must be encoded one at a time and in order.
 final class StripeEncoder {
-  /// Cells are processed in tiles, so that data is checksummed while it is still in the CPU cache.
-  private static final int TILE_BYTES = 16 * 1024;
-
   private final PartialManifest draft;
+  private final ClusterKey key;
   private final ReedSolomonCodec codec;
   private final List<ShardHeader> headers = new ArrayList<>();
   private final List<ShardDigest> digests = new ArrayList<>();
@@ -30,8 +26,9 @@ final class StripeEncoder {
   /// The footer of all shards and the digests for the catalog.
   record SealedFooter(Buffer footer, String footerSha256, List<String> shardSha256) {}
 
-  StripeEncoder(PartialManifest draft) {
+  StripeEncoder(PartialManifest draft, ClusterKey key) {
     this.draft = draft;
+    this.key = key;
     var geometry = draft.geometry();
     codec = ReedSolomonCodec.of(geometry.k(), geometry.m());
     var first = draft.header(0);
@@ -49,28 +46,18 @@ final class StripeEncoder {
   /// Fills in the parity cells and block headers.
   StripeBuffer encode(StripeBuffer stripe) {
     var blocks = stripe.blocks();
-    var checksums = new CRC32C[blocks.length];
-    Arrays.setAll(
-        checksums, index -> ShardBlock.begin(blocks[index], header(index), stripe.number()));
-    int end = StripeLayout.BLOCK_HEADER_BYTES + stripe.cellBytes();
-    for (int from = StripeLayout.BLOCK_HEADER_BYTES; from < end; from += TILE_BYTES) {
-      int length = Math.min(TILE_BYTES, end - from);
-      if (codec.m() > 0) {
-        codec.encode(blocks, from, length);
-      }
-      for (int index = 0; index < blocks.length; index++) {
-        checksums[index].update(blocks[index], from, length);
-      }
+    if (codec.m() > 0) {
+      codec.encode(blocks, StripeLayout.BLOCK_HEADER_BYTES, stripe.cellBytes());
     }
     for (int index = 0; index < blocks.length; index++) {
-      ShardBlock.seal(blocks[index], checksums[index]);
+      ShardBlock.encodeHeader(blocks[index], 0, header(index), stripe.number(), key);
       digests.get(index).update(blocks[index], 0, blocks[index].length);
     }
     return stripe;
   }
 
   /// Finishes the digests and encodes the footer. Call it once, after the last stripe.
-  SealedFooter seal(@Nullable String etag, @Nullable String partMd5, ClusterKey key) {
+  SealedFooter seal(@Nullable String etag, @Nullable String partMd5) {
     var shardDigests = digests.stream().map(ShardDigest::finish).toList();
     var footer = ShardFooter.encode(draft.seal(etag, partMd5, shardDigests), key);
     return new SealedFooter(

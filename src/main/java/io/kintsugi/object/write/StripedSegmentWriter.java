@@ -10,7 +10,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
-import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
@@ -37,7 +36,6 @@ public final class StripedSegmentWriter implements SegmentSink {
   private final PartialManifest draft;
   private final StripeLayout stripeLayout;
   private final EtagHasher etagHasher;
-  private final ClusterKey key;
   private final OrderedComputeQueue encodeQueue;
   private final StripeEncoder encoder;
   private final StripeFiller filler;
@@ -57,13 +55,12 @@ public final class StripedSegmentWriter implements SegmentSink {
       EtagHasher etagHasher) {
     this.draft = draft;
     this.etagHasher = etagHasher;
-    key = context.clusterKey();
     RuntimeEnvironment env = context.env();
     stripeLayout = draft.layout();
     footerBytes = draft.footerBytes();
     shardBytes = stripeLayout.shardFileBytes(footerBytes);
     encodeQueue = new OrderedComputeQueue(env);
-    encoder = new StripeEncoder(draft);
+    encoder = new StripeEncoder(draft, context.clusterKey());
     filler = new StripeFiller(stripeLayout);
     bufferedBlocks = shardBytes <= MAX_SINGLE_WRITE_BYTES ? new ArrayList<>() : null;
     senders =
@@ -154,7 +151,7 @@ public final class StripedSegmentWriter implements SegmentSink {
   @Override
   public Future<Segment> finish(@Nullable String etag, @Nullable String partMd5) {
     return Future.all(List.copyOf(inFlight))
-        .compose(_ -> encodeQueue.submit(footerCostBytes(), () -> encoder.seal(etag, partMd5, key)))
+        .compose(_ -> encodeQueue.submit(footerCostBytes(), () -> encoder.seal(etag, partMd5)))
         .compose(this::sendFooter)
         .onFailure(cause -> abort(KintsugiException.from(cause)));
   }
@@ -192,7 +189,8 @@ public final class StripedSegmentWriter implements SegmentSink {
         sealed.footerSha256(),
         sealed.shardSha256(),
         shardBytes,
-        locations);
+        locations,
+        draft.format().number());
   }
 
   @Override

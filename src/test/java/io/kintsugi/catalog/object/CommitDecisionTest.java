@@ -22,6 +22,7 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ShardFormat;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,7 +69,8 @@ class CommitDecisionTest {
         "ab".repeat(32),
         List.of("cd".repeat(32), "ef".repeat(32)),
         10,
-        locations);
+        locations,
+        ShardFormat.CURRENT.number());
   }
 
   private static Segment segment() {

@@ -2,10 +2,12 @@ package io.kintsugi.heal.repair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -77,12 +79,16 @@ class RepairHelpersTest {
   @ValueSource(ints = {0, 1, 2})
   void rebuiltStripesMatchOriginals(int firstStripe) {
     var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
-    var header = FooterLocator.header(stored.segment(), 0);
+    var header = ShardHeaders.of(stored.segment(), 0);
     assertThat(header.blocks()).isEqualTo(3);
     var sources = HealFixture.blocks(stored, firstStripe, 1, 2, 4, 5);
     var built =
         StripeReconstructor.rebuild(
-            header, firstStripe, buffers(sources), HealFixture.digests(header, 0, 3));
+            header,
+            StoredSegment.KEY,
+            firstStripe,
+            buffers(sources),
+            HealFixture.digests(header, 0, 3));
     assertThat(built.corruptSources()).isEmpty();
     for (int lost : new int[] {0, 3}) {
       var blocks = HealFixture.blocks(stored, firstStripe, lost).getOrDefault(lost, List.of());
@@ -94,11 +100,12 @@ class RepairHelpersTest {
   @ValueSource(ints = {0, 2})
   void corruptSourceBlockYieldsNoOutput(int corruptStripe) {
     var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
-    var header = FooterLocator.header(stored.segment(), 0);
+    var header = ShardHeaders.of(stored.segment(), 0);
     var sources = HealFixture.blocks(stored, 0, 0, 1, 2, 3);
     sources.getOrDefault(2, List.of()).get(corruptStripe)[100] ^= 1;
     var built =
-        StripeReconstructor.rebuild(header, 0, buffers(sources), HealFixture.digests(header, 5));
+        StripeReconstructor.rebuild(
+            header, StoredSegment.KEY, 0, buffers(sources), HealFixture.digests(header, 5));
     assertThat(built.corruptSources()).containsExactly(2);
     assertThat(built.blocks()).isEmpty();
   }

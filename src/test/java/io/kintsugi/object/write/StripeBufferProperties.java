@@ -7,9 +7,12 @@ import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.ShardBlock;
+import io.kintsugi.format.ShardFormat;
+import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.object.ObjectFixture;
+import io.kintsugi.object.read.BlockVerifier;
 import io.kintsugi.object.read.StripeDecoder;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -41,7 +44,8 @@ class StripeBufferProperties {
       int bytes = stripeLayout.stripeBytes(stripe.number());
       int from = random.nextInt(bytes);
       int to = from + 1 + random.nextInt(bytes - from);
-      var decoder = new StripeDecoder(WRITE, stripeLayout, stripe.number(), from, to);
+      var decoder =
+          new StripeDecoder(verifier(stripeLayout), stripeLayout, stripe.number(), from, to);
       var outcome = decoder.decode(anyK(stripe, geometry, random));
       assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Decoded.class);
       var decoded = Buffer.buffer();
@@ -86,7 +90,8 @@ class StripeBufferProperties {
       List<StripeDecoder.SourceBlock> reads,
       int from,
       int to) {
-    var outcome = new StripeDecoder(WRITE, stripeLayout, 0, from, to).decode(reads);
+    var outcome =
+        new StripeDecoder(verifier(stripeLayout), stripeLayout, 0, from, to).decode(reads);
     var decoded = Buffer.buffer();
     ((StripeDecoder.Outcome.Decoded) outcome).buffers().forEach(decoded::appendBuffer);
     if (!decoded.equals(body.getBuffer(from, to))) {
@@ -110,12 +115,18 @@ class StripeBufferProperties {
         .block()
         .setByte(position, (byte) (victim.block().getByte(position) ^ (1 << random.nextInt(8))));
     var outcome =
-        new StripeDecoder(WRITE, stripeLayout, 0, 0, stripeLayout.stripeBytes(0)).decode(reads);
+        new StripeDecoder(verifier(stripeLayout), stripeLayout, 0, 0, stripeLayout.stripeBytes(0))
+            .decode(reads);
     assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Corrupt.class);
     var findings = ((StripeDecoder.Outcome.Corrupt) outcome).findings();
     assertThat(findings).hasSize(1);
     assertThat(findings.getFirst().index()).isEqualTo(victim.index());
     assertThat(findings.getFirst().verdict()).isNotEqualTo(ShardBlock.BlockStatus.GOOD);
+  }
+
+  private static BlockVerifier verifier(StripeLayout layout) {
+    return new BlockVerifier.ByTag(
+        ShardHeader.of(ShardFormat.TAGGED, WRITE, 0, layout, 500), ObjectFixture.KEY);
   }
 
   private static List<StripeBuffer> encodeStripes(
@@ -131,7 +142,7 @@ class StripeBufferProperties {
             Instant.EPOCH,
             Attributes.NONE,
             stripeLayout.geometry());
-    var encoder = new StripeEncoder(draft);
+    var encoder = new StripeEncoder(draft, ObjectFixture.KEY);
     var filler = new StripeFiller(stripeLayout);
     var stripes = new ArrayList<StripeBuffer>();
     for (int position = 0; position < body.length(); ) {

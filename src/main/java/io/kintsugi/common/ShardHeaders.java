@@ -1,0 +1,23 @@
+package io.kintsugi.common;
+
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.ShardFormat;
+import io.kintsugi.format.ShardHeader;
+import io.kintsugi.format.StripeLayout;
+import io.kintsugi.format.WriteId;
+
+/// Derives shard headers from the catalog, so that an origin has no say in how it is verified.
+public final class ShardHeaders {
+  private ShardHeaders() {}
+
+  public static ShardHeader of(Segment segment, int index) {
+    var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
+    return ShardHeader.of(
+        ShardFormat.of(segment.format()),
+        WriteId.parse(segment.writeId()),
+        index,
+        new StripeLayout(geometry, segment.sizeBytes()),
+        segment.footerBytes());
+  }
+}
