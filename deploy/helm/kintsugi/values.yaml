@@ -44,7 +44,7 @@ nodeSelector: {}
 tolerations: []
 
 networkPolicy:
-  # Hazelcast has no TLS, so its port must be reachable only from the cluster's own pods.
+  # Admits only the cluster's own pods to the membership and bus ports.
   enabled: true
   # NetworkPolicyPeer entries that may use the client ports; empty allows all.
   clients: []

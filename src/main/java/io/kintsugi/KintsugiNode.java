@@ -119,6 +119,12 @@ final class KintsugiNode {
     KintsugiNode node = null;
     try {
       SecretFile.write(postgresFile(config), uri + "\n");
+      var database = PgConnectionConfig.parse(requireNonNull(uri));
+      if (database.isOpenToInterception()) {
+        LOG.warn(
+            "The database server is not authenticated, so whoever can intercept the connection can"
+                + " control the store. Add ?sslmode=verify-full to its URI.");
+      }
       installSuppliedClusterKey(config);
       if (postgres != null) {
         postgres.startWatchdog();
@@ -126,9 +132,7 @@ final class KintsugiNode {
 
       var tracer = OtlpTracing.createTracerFactory(config.node(), BuildVersion.TEXT);
 
-      var membership =
-          new NodeMembership(
-              config, BuildVersion.TEXT, PgConnectionConfig.parse(requireNonNull(uri)), cancelled);
+      var membership = new NodeMembership(config, BuildVersion.TEXT, database, cancelled);
       membership.checkDatabase();
       var vertx =
           membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());

@@ -13,7 +13,7 @@ import java.util.Map;
 
 /// Builds the Hazelcast configuration of a node.
 ///
-/// The open-source edition has neither TLS nor authentication. It therefore listens only on the
+/// [HazelcastTlsContext] authenticates the members. In addition, Hazelcast listens only on the
 /// configured private address, accepts no clients and limits Java deserialization to its own and
 /// basic JDK classes.
 final class HazelcastConfigFactory {
@@ -22,6 +22,7 @@ final class HazelcastConfigFactory {
   private static final Map<String, String> PROPERTIES =
       Map.ofEntries(
           Map.entry("hazelcast.phone.home.enabled", "false"),
+          Map.entry("hazelcast.shutdownhook.enabled", "false"),
           Map.entry("hazelcast.health.monitoring.level", "OFF"),
           Map.entry("hazelcast.socket.bind.any", "false"),
           Map.entry("hazelcast.socket.client.bind", "false"),

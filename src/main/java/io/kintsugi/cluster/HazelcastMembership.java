@@ -3,6 +3,8 @@ package io.kintsugi.cluster;
 import com.hazelcast.cluster.Member;
 import com.hazelcast.cluster.MembershipEvent;
 import com.hazelcast.core.LifecycleEvent;
+import com.hazelcast.instance.impl.HazelcastInstanceFactory;
+import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.ClusterConfig;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.vertx.core.Completable;
@@ -13,6 +15,7 @@ import io.vertx.spi.cluster.hazelcast.HazelcastClusterManager;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,13 +42,32 @@ final class HazelcastMembership extends HazelcastClusterManager {
         }
       };
 
-  HazelcastMembership(ClusterConfig cluster, String node) {
+  /// Starts a Hazelcast member, and blocks until it has joined the others or found none.
+  HazelcastMembership(ClusterConfig cluster, ClusterCertificates certificates, String node) {
     var config = HazelcastConfigFactory.create(cluster);
     config
         .getMemberAttributeConfig()
+        .setAttribute(ID_ATTRIBUTE, UUID.randomUUID().toString())
         .setAttribute(NAME_ATTRIBUTE, node)
         .setAttribute(BUS_PORT_ATTRIBUTE, Integer.toString(cluster.busPort()));
-    super(config);
+    super(
+        HazelcastInstanceFactory.newHazelcastInstance(
+            config, null, new HazelcastTlsContext(certificates.toSslContext())));
+  }
+
+  /// The base class stops only a member that it started itself.
+  @Override
+  public void leave(Completable<Void> promise) {
+    super.leave((_, failure) ->
+        Thread.ofPlatform()
+            .name("hazelcast-shutdown")
+            .start(() -> {
+              try {
+                getHazelcastInstance().shutdown();
+              } finally {
+                promise.complete(null, failure);
+              }
+            }));
   }
 
   @Override

@@ -219,8 +219,7 @@ public final class NodeMembership {
       throw new StartupException("Cannot start " + node + ": a process with this name is running");
     }
     if (!members.isEmpty() && members.stream().allMatch(member -> member.node() == null)) {
-      LOG.warn(
-          "No other member answers yet; check that all have the same token or certificate authority");
+      LOG.warn("No other member answers on the event bus yet; check that the bus ports are open");
     }
     router.admit(clusterId).await();
     return vertx;
@@ -235,7 +234,7 @@ public final class NodeMembership {
     try {
       return builder
           .with(options.setEventBusOptions(busOptions(cluster, certificates)))
-          .withClusterManager(new HazelcastMembership(cluster, node))
+          .withClusterManager(new HazelcastMembership(cluster, certificates, node))
           .buildClustered()
           .await();
     } catch (Exception e) {
@@ -304,8 +303,7 @@ public final class NodeMembership {
       return null;
     }
     if (!members.isEmpty()) {
-      return "no other member answers on the event bus. Check that the certificates are from the"
-          + " cluster's authority and that the bus ports are open.";
+      return "no other member answers on the event bus. Check that the bus ports are open.";
     }
     var running =
         register.list().stream()

@@ -10,9 +10,11 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.SecureRandom;
+import java.security.cert.Certificate;
 import java.security.interfaces.ECPublicKey;
 import java.security.spec.ECGenParameterSpec;
 import java.security.spec.ECPoint;
@@ -24,6 +26,9 @@ import java.util.Date;
 import java.util.List;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
@@ -36,7 +41,7 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
-/// The certificates with which a node authenticates on the event bus. Any certificate from the
+/// The certificates with which a node authenticates to the other nodes. Any certificate from the
 /// cluster's authority is accepted; it is not tied to a node's name or address.
 ///
 /// @param authorityFingerprint the SHA-256 hash of the authority's certificate
@@ -66,6 +71,33 @@ public record ClusterCertificates(
       throw new StartupException(problem.get());
     }
     return new ClusterCertificates(node, authorityPem, TlsCertificate.fingerprint(authority));
+  }
+
+  /// Returns a context that presents the node's certificate and trusts only the cluster's
+  /// authority.
+  public SSLContext toSslContext() {
+    try {
+      var password = new char[0];
+      var identity = KeyStore.getInstance("JKS");
+      identity.load(null, null);
+      identity.setKeyEntry(
+          "node", node.privateKey(), password, new Certificate[] {node.certificate()});
+      var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+      keys.init(identity, password);
+
+      var authorities = KeyStore.getInstance("JKS");
+      authorities.load(null, null);
+      authorities.setCertificateEntry(
+          "authority", TlsCertificate.parseCertificate(Path.of("ca.pem"), authorityPem));
+      var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(authorities);
+
+      var context = SSLContext.getInstance("TLSv1.3");
+      context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+      return context;
+    } catch (IOException | GeneralSecurityException e) {
+      throw new StartupException("Cannot use the cluster certificates: " + e, e);
+    }
   }
 
   private static TlsCertificate read(Path directory, String name) {

@@ -132,8 +132,7 @@ final class ClusterOptions {
     throw new StartupException(
         "--cluster-address must be a private address, not "
             + host
-            + ". The membership port is not encrypted, so it must not listen on a public or wildcard"
-            + " address.");
+            + ". The ports between nodes do not listen on a public or wildcard address.");
   }
 
   /// Accepts loopback, RFC 1918, shared (100.64.0.0/10) and unique local (fc00::/7) addresses.

@@ -121,6 +121,12 @@ public record PgConnectionConfig(
     return new PgConnectionConfig(host, port, name, user, password, tls, otherHosts);
   }
 
+  /// Returns whether a connection leaves this machine without proof of the server's identity.
+  public boolean isOpenToInterception() {
+    return tls != Tls.VERIFY_FULL
+        && !hosts().allMatch(server -> server.host().matches("localhost|127(\\.\\d+){3}|::1"));
+  }
+
   private Stream<HostAndPort> hosts() {
     return Stream.concat(Stream.of(new HostAndPort(host, port)), otherHosts.stream());
   }

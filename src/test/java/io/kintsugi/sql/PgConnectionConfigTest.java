@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.vertx.pgclient.SslMode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests parsing and formatting of PostgreSQL URIs.
@@ -103,5 +104,21 @@ class PgConnectionConfigTest {
               assertThat(failure.getMessage()).doesNotContain("secret").doesNotContain("sec%");
               assertThat(failure.getCause()).isNull();
             });
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "localhost/k | false",
+        "127.0.0.1:5433,[::1]/k | false",
+        "db/k?sslmode=verify-full | false",
+        "db/k | true",
+        "db/k?sslmode=require | true",
+        "localhost,127.0.0.1.example.com/k | true"
+      })
+  void remoteServerNeedsAVerifiedCertificate(String address, boolean open) {
+    assertThat(PgConnectionConfig.parse("postgres://u:p@" + address).isOpenToInterception())
+        .isEqualTo(open);
   }
 }
