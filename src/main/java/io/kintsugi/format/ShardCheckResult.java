@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /// @param header the header that was read, if intact
 /// @param manifest the manifest that was read, if the footer is intact and authentic
 /// @param footerSha256 digest of the footer as read, for comparison with the catalog
-/// @param shardSha256 digest of header and blocks, if a forensic check reached the end
+/// @param shardSha256 digest of header and blocks, if a deep check read all of them
 /// @param blocksIntact true if every block was read and verified, regardless of header and footer;
 ///   false after a normal check of a non-empty shard
 /// @param footerMissing true if the file ends before the footer starts
@@ -33,6 +33,11 @@ public record ShardCheckResult(
     return status == ShardCheckStatus.CORRUPT
         && blocksIntact
         && defects.stream().allMatch(defect -> defect.reason().isMetadataOnly());
+  }
+
+  /// Adds the digest of a footer that the caller located without the header.
+  public ShardCheckResult withFooterSha256(String sha256) {
+    return new ShardCheckResult(status, depth, defects, defectCount, header, manifest, sha256, shardSha256, blocksIntact, footerMissing);
   }
 
   /// Describes the first defect, or returns null if there is none.

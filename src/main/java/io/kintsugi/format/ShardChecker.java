@@ -39,10 +39,8 @@ public final class ShardChecker {
   public enum Depth {
     /// Header and footer.
     NORMAL,
-    /// Also every block.
-    DEEP,
-    /// Also compares the shard's SHA-256 with the manifest.
-    FORENSIC;
+    /// Also every block, and the shard's SHA-256 against the manifest.
+    DEEP;
 
     public boolean readsBlocks() {
       return this != NORMAL;
@@ -190,13 +188,17 @@ public final class ShardChecker {
     if (fileBytes != header.fileBytes()) {
       addDefect(ShardDefect.Reason.WRONG_SIZE, Math.min(fileBytes, header.fileBytes()));
     }
-    digest = depth == Depth.FORENSIC ? new ShardDigest(header) : null;
+    digest = depth.readsBlocks() ? new ShardDigest(header) : null;
     blocksIntact = depth.readsBlocks() || header.blocks() == 0;
     section = depth.readsBlocks() && header.blocks() > 0 ? Section.BLOCKS : Section.FOOTER;
   }
 
   private void checkHeaderFields(byte[] source, int offset) {
     switch (ShardHeader.decode(source, offset)) {
+      // The expected header is in a known format, so this one is damaged rather than newer.
+      case ShardHeader.Decoded.Invalid(var problem)
+          when problem == ShardHeader.Problem.UNKNOWN_FORMAT && expected.header() != null ->
+          addDefect(ShardDefect.Reason.HEADER_FIELDS, 0);
       case ShardHeader.Decoded.Invalid(var problem) -> addDefect(ShardDefect.ofHeader(problem), 0);
       case ShardHeader.Decoded.Ok(var header) -> {
         actualHeader = header;
@@ -235,6 +237,7 @@ public final class ShardChecker {
 
   private void checkFooter(ReadRange range, byte[] source, int offset, int length) {
     section = Section.DONE;
+    shardSha256 = digest == null ? null : digest.finish();
     if (length < range.length()) {
       addDefect(ShardDefect.Reason.TRUNCATED, range.offset() + length);
       return;
@@ -252,8 +255,8 @@ public final class ShardChecker {
       case ShardFooter.Decoded.Malformed _ ->
           addDefect(ShardDefect.Reason.FOOTER_MALFORMED, range.offset());
     }
-    if (digest != null) {
-      checkDigest(digest.finish());
+    if (shardSha256 != null) {
+      checkDigest(shardSha256);
     }
   }
 
@@ -265,9 +268,9 @@ public final class ShardChecker {
   }
 
   private void checkDigest(String actualSha256) {
-    shardSha256 = actualSha256;
     var stored = manifest;
-    if (stored != null && stored.matches(effectiveHeader())) {
+    // A damaged block already explains a different digest.
+    if (blocksIntact && stored != null && stored.matches(effectiveHeader())) {
       if (!stored.shardSha256().get(effectiveHeader().index()).equals(actualSha256)) {
         addDefect(ShardDefect.Reason.DIGEST_MISMATCH, 0);
         blocksIntact = false;

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog;
 
+import java.util.Objects;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
@@ -402,27 +403,56 @@ class CatalogHealIT {
   }
 
   @Test
-  void requestReusesOnlyRecentHealAfterLatestScan() {
+  void requestReportsRepairAfterLatestScanButChecksAgain() {
     var segment = put("k");
-    report(null, damage(segment, 0));
-    complete(claim("me", 1).getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
-    assertThat(request("k", 3).status()).as("no scan").isEqualTo(HealStatus.QUEUED);
-    complete(claim("me", 1).getFirst(), HealOutcome.HEALTHY, null);
+    Runnable repair =
+        () -> {
+          report(null, damage(segment, 0));
+          complete(claim("me", 1).getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
+        };
+    repair.run();
+    assertThat(requestHealthy().shardsRepaired()).as("no scan").isZero();
     catalog.call(CREATE_SCAN, new CreateScan("{}", Priority.NORMAL));
-    var fresh = request("k", 3);
-    assertThat(fresh.status()).as("the scan started after the heal").isEqualTo(HealStatus.QUEUED);
+    assertThat(requestHealthy()).as("the scan started after the heal").isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
+
+    repair.run();
+    var joined = requestHealthy();
+    assertThat(joined.shardsRepaired()).isEqualTo(1);
+    assertThat(joined.totalShards()).isEqualTo(3);
+    assertThat(joined.strategyUsed()).isEqualTo("ParityShardRepair");
+    assertThat(requestHealthy().shardsRepaired()).as("already reported").isZero();
+
+    repair.run();
+    catalog.sql("UPDATE heal_task SET completed = completed - interval '10 minutes'");
+    catalog.sql("UPDATE scan SET created = created - interval '1 hour'");
+    assertThat(requestHealthy().shardsRepaired()).as("the repair is too old").isZero();
+  }
+
+  @Test
+  void requestThatJoinsRunningRepairGetsItsOwnCheck() {
+    report(null, damage(put("k"), 0));
+    var running = claim("me", 1).getFirst();
+    var request = request("k", 3);
+    catalog.call(
+        COMPLETE_HEAL,
+        new CompleteHeal(running.taskId(), running.attempt(), "me", HealOutcome.HEALED, healResult(1, "ParityShardRepair"), null, 0, false));
+    assertThat(reload(request).status()).isEqualTo(HealStatus.QUEUED);
+
+    var check = claim("me", 1).getFirst();
+    assertThat(check.mode()).isEqualTo(HealMode.ON_DEMAND);
+    complete(check, HealOutcome.HEALTHY, null);
+    assertThat(reload(request).status()).isEqualTo(HealStatus.COMPLETED);
+    assertThat(Objects.requireNonNull(reload(request).result()).shardsRepaired()).isEqualTo(1);
+  }
+
+  /// Requests a heal, which must queue a full check, and completes that without finding damage.
+  private HealResult requestHealthy() {
+    var request = request("k", 3);
+    assertThat(request.status()).isEqualTo(HealStatus.QUEUED);
     var task = claim("me", 1).getFirst();
     assertThat(task.knownDamage()).isEmpty();
     complete(task, HealOutcome.HEALTHY, null);
-    assertThat(reload(fresh).result()).isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
-    var joined = request("k", 3);
-    assertThat(joined.status())
-        .as("completed after the scan started")
-        .isEqualTo(HealStatus.COMPLETED);
-    assertThat(queue().due()).isZero();
-    catalog.sql("UPDATE heal_task SET completed = completed - interval '10 minutes'");
-    catalog.sql("UPDATE scan SET created = created - interval '1 hour'");
-    assertThat(request("k", 3).status()).as("the result is too old").isEqualTo(HealStatus.QUEUED);
+    return Objects.requireNonNull(reload(request).result());
   }
 
   @Test

@@ -33,7 +33,7 @@ final class GoldenShardTest {
     var geometry = new ErasureGeometry(k, m);
     var result =
         ShardChecker.check(
-            Depth.FORENSIC,
+            Depth.DEEP,
             new ExpectedShard(ShardSamples.WRITE, index, null),
             ShardSamples.KEYS,
             golden);

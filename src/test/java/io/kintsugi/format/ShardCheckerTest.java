@@ -155,7 +155,6 @@ final class ShardCheckerTest {
     assertThat(reasons(result)).containsExactly(Reason.HEADER_CHECKSUM);
     assertThat(result.manifest()).isNotNull();
     assertThat(result.isMetadataOnlyDamage()).isTrue();
-    assertThat(check(Depth.FORENSIC, expected, file).isMetadataOnlyDamage()).isTrue();
     assertThat(check(Depth.NORMAL, expected, file).isMetadataOnlyDamage()).isFalse();
     file[4096 + 70] ^= 1;
     assertThat(check(Depth.DEEP, expected, file).isMetadataOnlyDamage()).isFalse();
@@ -206,7 +205,6 @@ final class ShardCheckerTest {
   void otherWriteIsStaleOnlyIfAllBlocksVerify() {
     var expected = expectedByName(OTHER_WRITE, 1);
     assertThat(check(Depth.DEEP, expected, SMALL).status()).isEqualTo(ShardCheckStatus.STALE);
-    assertThat(check(Depth.FORENSIC, expected, SMALL).status()).isEqualTo(ShardCheckStatus.STALE);
     var normal = check(Depth.NORMAL, expected, SMALL);
     assertThat(normal.status()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(normal.mayBeStale()).isTrue();
@@ -254,8 +252,8 @@ final class ShardCheckerTest {
     var checksum = new CRC32C();
     checksum.update(file, 0, 124);
     ByteBuffer.wrap(file).putInt(124, (int) checksum.getValue());
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).status())
-        .isEqualTo(ShardCheckStatus.UNKNOWN);
+    assertThat(check(Depth.DEEP, expectedByName(WRITE, 1), file).status()).isEqualTo(ShardCheckStatus.UNKNOWN);
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).status()).as("the manifest says that the format is a known one").isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
@@ -279,7 +277,7 @@ final class ShardCheckerTest {
 
   /// Blocks with valid checksums and identity but different data are detectable only by digest.
   @Test
-  void forensicComparesShardDigestWithManifest() {
+  void deepComparesShardDigestWithManifest() {
     var data = ShardSamples.data(300);
     data[7]++;
     var other = ShardSamples.shardFiles(WRITE, COPIES, data).get(1);
@@ -288,9 +286,7 @@ final class ShardCheckerTest {
         ShardSamples.concat(
             Arrays.copyOf(other, footerOffset),
             Arrays.copyOfRange(SMALL, footerOffset, SMALL.length));
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, mixed).status())
-        .isEqualTo(ShardCheckStatus.HEALTHY);
-    var result = check(Depth.FORENSIC, SMALL_EXPECTED, mixed);
+    var result = check(Depth.DEEP, SMALL_EXPECTED, mixed);
     assertThat(result.status()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(reasons(result)).containsExactly(Reason.DIGEST_MISMATCH);
   }
@@ -329,7 +325,7 @@ final class ShardCheckerTest {
       }
       assertThat(
               check(
-                      random.nextBoolean() ? Depth.NORMAL : Depth.FORENSIC,
+                      random.nextBoolean() ? Depth.NORMAL : Depth.DEEP,
                       expectedByName(WRITE, 1),
                       file)
                   .status())

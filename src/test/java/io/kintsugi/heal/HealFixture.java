@@ -1,6 +1,7 @@
 package io.kintsugi.heal;
 
 import io.kintsugi.common.ShardHeaders;
+import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardStatus;
@@ -88,5 +89,10 @@ public final class HealFixture {
       digests.put(index, new ShardDigest(header.withIndex(index)));
     }
     return digests;
+  }
+
+  /// Returns how the fake origins log a full verification of the shard's current location.
+  static String readBack(Segment segment, int index) {
+    return "DEEP " + StoredSegment.name(segment, segment.locations().get(index));
   }
 }

@@ -151,8 +151,9 @@ class HealSimulationTest {
     setPolicy(8, 300_000, true, readBack, 10);
     simulation.advance(Duration.ofMillis(500));
     assertThat(outcomes()).containsExactly(HealOutcome.HEALED);
-    assertThat(services.origins.verified.stream().anyMatch(check -> check.startsWith("FORENSIC")))
-        .isEqualTo(readBack);
+    assertThat(services.origins.verified.stream().filter(check -> check.startsWith("DEEP")))
+        .as("the reported shard, and then its replacement")
+        .hasSize(readBack ? 2 : 1);
   }
 
   @Test

@@ -146,7 +146,7 @@ class HealVerticleTest {
     for (var location : services.catalog.segment(stored).locations()) {
       assertThat(location.packed()).isNotNull();
     }
-    assertThat(services.origins.verified).anyMatch(check -> check.startsWith("FORENSIC"));
+    assertThat(services.origins.verified).contains(HealFixture.readBack(services.catalog.segment(stored), 0));
   }
 
   @Test
@@ -184,7 +184,7 @@ class HealVerticleTest {
     assertThat(result.validations())
         .extracting(v -> v.type() + " " + v.passed() + " " + v.details())
         .containsExactly(
-            "Checksum true Object checksum verified",
+            "Checksum true Checksums of the new shards verified",
             "ShardCount true All " + (k + m) + " shards present",
             "ReadBack true Read back and verified");
     var event = Objects.requireNonNull(ended.poll(10, SECONDS));
@@ -316,7 +316,7 @@ class HealVerticleTest {
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
     assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
-    assertThat(services.origins.verified).noneMatch(check -> check.startsWith("FORENSIC"));
+    assertThat(services.origins.verified).doesNotContain(HealFixture.readBack(services.catalog.segment(stored), 3));
     assertThat(Objects.requireNonNull(completion.result()).validations())
         .extracting(v -> v.type())
         .doesNotContain("ReadBack");
@@ -335,16 +335,39 @@ class HealVerticleTest {
 
   @Test
   void neverSealsOrCommitsShardWithWrongHash() throws Exception {
-    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    var stored = store(new ErasureLayout(4, 1), SIZE, 1);
     deleteShards(stored, 0);
     var disk = services.origins.disk("disk-b");
     disk.files.put(stored.name(1), HealFixture.forge(stored, 1));
     disk.reportsAllHealthy = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
-    assertThat(completion.reason()).contains("do not match the manifest");
     assertThat(services.catalog.moves).isEmpty();
     assertThat(services.origins.disk("disk-a").files).isEmpty();
+  }
+
+  @Test
+  void avoidsSourceThatIsForgedOnlyWhenItIsCopied() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    var disk = services.origins.disk("disk-b");
+    disk.files.put(stored.name(1), HealFixture.forge(stored, 1));
+    disk.reportsAllHealthy = true;
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
+    assertThat(services.origins.disk("disk-a").files.values()).containsExactly(stored.files().getFirst());
+  }
+
+  @Test
+  void forgedBlocksBehindDamagedFooterAreNotUsedAsSource() throws Exception {
+    var stored = store(new ErasureLayout(2, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
+    flipBit(stored, 1, stored.segment().shardBytes() - 1);
+    flipBit(stored, 2, stored.segment().shardBytes() - 1);
+    var completion = heal(stored, HealMode.ON_DEMAND, List.of());
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
+    assertIntact(stored);
   }
 
   @Test

@@ -59,7 +59,7 @@ class ObjectVerticleTest extends ObjectTestBase {
         var name = StoragePaths.parse(ObjectFixture.shardName(segment, location)).orElseThrow();
         var report =
             ShardChecker.check(
-                ShardChecker.Depth.FORENSIC,
+                ShardChecker.Depth.DEEP,
                 ShardChecker.ExpectedShard.of(name),
                 KeyRing.of(ObjectFixture.KEY),
                 file);

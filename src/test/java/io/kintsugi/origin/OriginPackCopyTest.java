@@ -119,7 +119,7 @@ class OriginPackCopyTest {
       var to = Objects.requireNonNull(copied.get(i).packLocation());
       assertThat(to.pack()).isNotEqualTo(sourcePack());
       assertThat(bytes(fixture.root(ID).resolve(to.pack()), to)).isEqualTo(SHARDS.get(i).packed(0));
-      assertThat(fixture.verify(ID, SHARDS.get(i), 0, to, VerifyDepth.FORENSIC).status())
+      assertThat(fixture.verify(ID, SHARDS.get(i), 0, to, VerifyDepth.DEEP).status())
           .isEqualTo(ShardStatus.HEALTHY);
     }
     assertThat(Files.readAllBytes(fixture.root(ID).resolve(sourcePack()))).isEqualTo(before);

@@ -7,7 +7,6 @@ import static io.kintsugi.contract.model.ShardStatus.STALE;
 import static io.kintsugi.contract.model.ShardStatus.UNKNOWN;
 import static io.kintsugi.contract.model.ShardStatus.UNREACHABLE;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.DEEP;
-import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.FORENSIC;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.NORMAL;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.QUICK;
 import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
@@ -171,7 +170,7 @@ class OriginPackVerifyTest {
     int size = (int) locations.get(VICTIM).sizeBytes();
     for (int offset : new int[] {0, 20, 127, size - 1, size - 40, size - 300}) {
       flip(VICTIM, offset);
-      assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+      assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
       var deep = verifyPack(DEEP).findings().getFirst();
       assertThat(deep.manifestOnly()).as("offset %s: %s", offset, deep.detail()).isTrue();
       assertThat(deep.detail()).contains(", at " + locations.get(VICTIM).offset() + " of packs/");
@@ -181,7 +180,7 @@ class OriginPackVerifyTest {
   @Test
   void deepDetectsBitFlipInBlock() throws Exception {
     flip(VICTIM, 128 + 64 + 500);
-    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
     assertThat(verifyPack(DEEP).findings().getFirst().manifestOnly()).isFalse();
     flip(43, 400_000);
     assertThat(verifyPack(NORMAL).findings()).isEmpty();
@@ -191,11 +190,11 @@ class OriginPackVerifyTest {
   }
 
   @Test
-  void forensicDetectsBlockWithForgedChecksum() throws Exception {
+  void deepDetectsBlockWithForgedChecksum() throws Exception {
     var record = SHARDS.get(VICTIM).packed(0);
     BlockForgery.forgePayload(record, 128);
     put(VICTIM, record);
-    assertStatusByDepth(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
+    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
   }
 
   @Test
@@ -203,9 +202,9 @@ class OriginPackVerifyTest {
     var other =
         ShardFiles.of(ShardFiles.writeId(9999), new ErasureGeometry(1, 1), 1 + 137L * VICTIM);
     put(VICTIM, other.packed(0));
-    assertStatusByDepth(HEALTHY, CORRUPT, STALE, STALE);
+    assertStatusByDepth(HEALTHY, CORRUPT, STALE);
     put(VICTIM, SHARDS.get(VICTIM).packed(1));
-    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
   }
 
   @Test
@@ -215,7 +214,7 @@ class OriginPackVerifyTest {
     records.set(
         VICTIM,
         new ExpectedRecord(victim.name(), victim.offset(), victim.sizeBytes(), "0".repeat(64)));
-    for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
+    for (var depth : List.of(NORMAL, DEEP)) {
       var result = fixture.verifyRecords("disk-1", packName(), depth, null, records);
       assertThat(result.findings()).hasSize(1);
       var finding = result.findings().getFirst();
@@ -238,7 +237,7 @@ class OriginPackVerifyTest {
         VICTIM + 1,
         new ExpectedRecord(
             next.name(), victim.offset() + 64, next.sizeBytes(), next.footerSha256()));
-    for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
+    for (var depth : List.of(NORMAL, DEEP)) {
       var result = fixture.verifyRecords("disk-1", packName(), depth, null, records);
       assertThat(result.findings())
           .extracting(ShardFinding::name)
@@ -248,7 +247,7 @@ class OriginPackVerifyTest {
   }
 
   @Test
-  void unknownKeyIsNotReportedAsDamage() throws Exception {
+  void unknownKeyIsDamageUnlessItsFooterWasCommitted() throws Exception {
     var foreign =
         ShardFiles.of(
             ShardFiles.writeId(VICTIM),
@@ -256,7 +255,13 @@ class OriginPackVerifyTest {
             new ErasureGeometry(1, 1),
             1 + 137L * VICTIM);
     put(VICTIM, foreign.packed(0));
-    assertStatusByDepth(HEALTHY, UNKNOWN, UNKNOWN, UNKNOWN);
+    var location = locations.get(VICTIM);
+    var committed = List.of(new ExpectedRecord(name(VICTIM), location.offset(), location.sizeBytes(), foreign.footerSha256(0)));
+    for (var depth : List.of(NORMAL, DEEP)) {
+      assertThat(verify(VICTIM, depth).status()).isEqualTo(UNKNOWN);
+      assertThat(fixture.verifyRecords("disk-1", packName(), depth, null, committed).findings()).extracting(ShardFinding::status).containsExactly(UNKNOWN);
+      assertThat(verifyPack(depth).findings()).extracting(ShardFinding::status).containsExactly(CORRUPT);
+    }
   }
 
   @Test
@@ -285,14 +290,11 @@ class OriginPackVerifyTest {
   @Test
   void badSectorAffectsOnlyItsRecord() throws Exception {
     driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
-    for (var depth : List.of(DEEP, FORENSIC)) {
-      var result = verifyPack(depth);
-      assertThat(result.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
-      assertThat(result.findings().getFirst().status()).isEqualTo(UNREACHABLE);
-      driver.badSectorOffset = -1;
-      fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
-      driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
-    }
+    var result = verifyPack(DEEP);
+    assertThat(result.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
+    assertThat(result.findings().getFirst().status()).isEqualTo(UNREACHABLE);
+    driver.badSectorOffset = -1;
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
   }
 
   @Test
@@ -351,9 +353,9 @@ class OriginPackVerifyTest {
   }
 
   private void assertStatusByDepth(
-      ShardStatus quick, ShardStatus normal, ShardStatus deep, ShardStatus forensic)
+      ShardStatus quick, ShardStatus normal, ShardStatus deep)
       throws Exception {
-    var expectedByDepth = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep, FORENSIC, forensic);
+    var expectedByDepth = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep);
     for (var depth : VerifyDepth.values()) {
       var status = expectedByDepth.get(depth);
       var findings = verifyPack(depth).findings();

@@ -95,7 +95,7 @@ class OriginRemovalTest {
     assertThat(apply(OriginGcContract.RESTORE_PATHS, true)).isEqualTo(done);
     assertThat(quarantinedFile()).doesNotExist();
     assertThat(fixture.read(ID, SHARDS, 0, 0, size)).isEqualTo(SHARDS.file(0));
-    assertThat(fixture.verify(ID, SHARDS, 0, VerifyDepth.FORENSIC).detail()).isNull();
+    assertThat(fixture.verify(ID, SHARDS, 0, VerifyDepth.DEEP).detail()).isNull();
   }
 
   @Test

@@ -8,7 +8,6 @@ import static io.kintsugi.contract.model.ShardStatus.UNKNOWN;
 import static io.kintsugi.contract.model.ShardStatus.UNREACHABLE;
 import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.DEEP;
-import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.FORENSIC;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.NORMAL;
 import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.QUICK;
 import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
@@ -88,15 +87,15 @@ class OriginVerifyTest {
   @Test
   void quickDetectsMissingAndTooSmallFiles() throws Exception {
     damage(file -> Arrays.copyOf(file, 100));
-    assertStatusByDepth(CORRUPT, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(CORRUPT, CORRUPT, CORRUPT);
     Files.delete(file());
-    assertStatusByDepth(MISSING, MISSING, MISSING, MISSING);
+    assertStatusByDepth(MISSING, MISSING, MISSING);
   }
 
   @Test
   void normalDetectsTruncation() throws Exception {
     damage(file -> Arrays.copyOf(file, file.length - 1));
-    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
     assertThat(verify(NORMAL).manifestMissing()).isFalse();
     damage(file -> Arrays.copyOf(file, FOOTER_OFFSET));
     assertThat(verify(NORMAL).manifestMissing()).isTrue();
@@ -107,14 +106,14 @@ class OriginVerifyTest {
   @Test
   void normalDetectsTrailingBytes() throws Exception {
     damage(file -> Arrays.copyOf(file, file.length + 1));
-    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
   }
 
   @Test
   void normalDetectsBitFlipInHeaderOrFooter() throws Exception {
     for (int offset : new int[] {0, 20, 127, 3000, FOOTER_OFFSET, FOOTER_OFFSET + 40}) {
       damage(file -> flip(file, offset));
-      assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+      assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
       var deep = verify(DEEP);
       assertThat(deep.manifestOnly()).as("offset %s: %s", offset, deep.detail()).isTrue();
       assertThat(verify(NORMAL).manifestOnly()).isFalse();
@@ -126,7 +125,7 @@ class OriginVerifyTest {
     for (int offset :
         new int[] {4096, ShardFiles.blockOffset(1) + 5000, ShardFiles.blockOffset(2) + 64}) {
       damage(file -> flip(file, offset));
-      assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
+      assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
       assertThat(verify(DEEP).manifestOnly()).isFalse();
     }
   }
@@ -139,38 +138,38 @@ class OriginVerifyTest {
       System.arraycopy(file, ShardFiles.blockOffset(1), swapped, 4096, StripeLayout.BLOCK_BYTES);
       return swapped;
     });
-    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
   }
 
   @Test
-  void forensicDetectsBlockWithForgedChecksum() throws Exception {
+  void deepDetectsBlockWithForgedChecksum() throws Exception {
     damage(file -> {
       var forged = flip(file, 9000);
       BlockForgery.updateChecksum(forged, 4096);
       return forged;
     });
-    assertStatusByDepth(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
-    assertThat(verify(FORENSIC).detail()).contains("DIGEST_MISMATCH");
+    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
+    assertThat(verify(DEEP).detail()).contains("DIGEST_MISMATCH");
   }
 
   @Test
   void deepReportsShardOfAnotherWriteAsStale() throws Exception {
     damage(_ -> OTHERS.file(0));
-    assertStatusByDepth(HEALTHY, CORRUPT, STALE, STALE);
+    assertStatusByDepth(HEALTHY, CORRUPT, STALE);
     damage(_ -> flip(OTHERS.file(0), 9000));
-    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
   }
 
   @Test
   void wrongShardIndexIsCorrupt() throws Exception {
     damage(_ -> SHARDS.file(1));
-    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT);
   }
 
   @Test
   void unknownKeyIsNotReportedAsDamage() throws Exception {
     damage(_ -> ShardFiles.of(SHARDS.writeId(), ShardFiles.OTHER_KEY).file(0));
-    assertStatusByDepth(HEALTHY, UNKNOWN, UNKNOWN, UNKNOWN);
+    assertStatusByDepth(HEALTHY, UNKNOWN, UNKNOWN);
   }
 
   @Test
@@ -191,8 +190,8 @@ class OriginVerifyTest {
         .as("NORMAL does not read the bad sector")
         .isEqualTo(HEALTHY);
     assertThat(fixture.damages).isEmpty();
-    for (var depth : List.of(DEEP, FORENSIC)) {
-      var finding = verify(depth);
+    for (int attempt = 0; attempt < 2; attempt++) {
+ var finding = verify(DEEP);
       assertThat(finding.status()).isEqualTo(UNREACHABLE);
       assertThat(finding.detail()).contains("suspected bad sector");
     }
@@ -207,7 +206,7 @@ class OriginVerifyTest {
   @DisplayName("T16: EMFILE is not damage and does not make the origin unhealthy")
   void descriptorExhaustionIsInconclusive() throws Exception {
     driver.onRead = new DriverError.TooManyOpenFiles("x");
-    for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
+    for (var depth : List.of(NORMAL, DEEP)) {
       assertThat(verify(depth).status()).isEqualTo(UNREACHABLE);
     }
     var degraded = fixture.check("disk-1");
@@ -281,7 +280,7 @@ class OriginVerifyTest {
               SHARDS.name(1).path(),
               SHARDS.name(2).path(),
               OTHERS.name(0).path());
-      boolean deep = depth == DEEP || depth == FORENSIC;
+      boolean deep = depth == DEEP;
       assertThat(result.findings())
           .extracting(ShardFinding::status)
           .containsExactly(deep ? CORRUPT : HEALTHY, HEALTHY, HEALTHY, HEALTHY);
@@ -357,11 +356,11 @@ class OriginVerifyTest {
   }
 
   private void assertStatusByDepth(
-      ShardStatus quick, ShardStatus normal, ShardStatus deep, ShardStatus forensic)
+      ShardStatus quick, ShardStatus normal, ShardStatus deep)
       throws Exception {
-    assertThat(List.of(verify(QUICK), verify(NORMAL), verify(DEEP), verify(FORENSIC)))
+    assertThat(List.of(verify(QUICK), verify(NORMAL), verify(DEEP)))
         .extracting(ShardFinding::status)
-        .containsExactly(quick, normal, deep, forensic);
+        .containsExactly(quick, normal, deep);
   }
 
   private ShardFinding verify(VerifyDepth depth) throws Exception {

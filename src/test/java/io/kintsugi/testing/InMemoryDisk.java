@@ -179,7 +179,8 @@ public final class InMemoryDisk {
         report.defects().toString(),
         manifestOnly,
         false,
-        report.manifest() == null ? null : report.footerSha256(),
+        report.manifest() == null && status != ShardStatus.UNKNOWN ? null : report.footerSha256(),
+ reportsAllHealthy ? null : report.shardSha256(),
         depth == VerifyDepth.NORMAL ? StripeLayout.FILE_HEADER_BYTES : file.length);
   }
 

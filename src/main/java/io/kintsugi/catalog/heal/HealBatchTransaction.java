@@ -197,7 +197,7 @@ public final class HealBatchTransaction {
             .map(segment -> JsonCodec.encodeToString(segment.result()))
             .toArray(String[]::new);
     CrashPoint.MOVE_COMMITTING.hit();
-    return HealTaskCompleter.close(tx, ids, HealOutcome.HEALED, results, null)
+    return HealTaskCompleter.close(tx, ids, HealOutcome.HEALED, results, null, false)
         .compose(reopened -> DamageReportRepository.refreshRedundancy(tx, reopened))
         .compose(_ -> HealTaskCompleter.addToCounters(tx, HealOutcome.HEALED, ids.size()))
         .map(_ -> {

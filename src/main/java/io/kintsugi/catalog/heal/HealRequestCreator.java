@@ -42,17 +42,17 @@ public final class HealRequestCreator {
       "SELECT write_id FROM segment WHERE live AND ((write_id = $1 AND owner_id = $1)"
           + " OR (owner_id = $1 AND owner_id <> write_id)) ORDER BY write_id FOR SHARE";
 
-  /// Selects open tasks, and those completed within five minutes and after the latest scan started.
-  /// Older results are too stale to report as healthy.
-  private static final String REUSABLE_TASKS =
+  /// Selects the repairs that the latest scan has just caused and that no request has reported. A
+  /// request reports them along with its own check, which they do not replace.
+  private static final String RECENT_REPAIRS =
       """
-      SELECT DISTINCT ON (write_id) write_id, task_id, state = 'open' AS open
-        FROM heal_task
-       WHERE write_id = ANY($1::uuid[])
-         AND (state = 'open' OR (state = 'done' AND outcome IN ('healed', 'healthy')
-              AND completed >= (SELECT max(created) FROM scan)
-              AND completed > now() - interval '5 minutes'))
-       ORDER BY write_id, (state = 'open') DESC, completed DESC
+      SELECT DISTINCT ON (write_id) task_id
+        FROM heal_task t
+       WHERE write_id = ANY($1::uuid[]) AND state = 'done' AND outcome = 'healed'
+         AND completed >= (SELECT max(created) FROM scan)
+         AND completed > now() - interval '5 minutes'
+         AND NOT EXISTS (SELECT FROM heal_request_task rt WHERE rt.task_id = t.task_id)
+       ORDER BY write_id, completed DESC
       """;
 
   /// A request raises the priority of an existing task and ends its backoff.
@@ -136,25 +136,18 @@ public final class HealRequestCreator {
     return Database.run(tx, LOCK_SEGMENTS, version)
         .map(SqlRows::uuids)
         .compose(segments ->
-            Database.run(tx, REUSABLE_TASKS, (Object) segments.toArray(UUID[]::new))
-                .compose(rows -> upsertTasks(tx, request, segments, rows)))
+            Database.run(tx, RECENT_REPAIRS, (Object) segments.toArray(UUID[]::new))
+                .compose(rows -> upsertTasks(tx, request, segments, SqlRows.longs(rows))))
         .compose(taskIds -> insert(tx, request, version, taskIds));
   }
 
   private static Future<List<Long>> upsertTasks(
-      SqlConnection tx, CreateHealRequest request, List<UUID> segments, RowSet<Row> reusable) {
-    var taskIds = new ArrayList<Long>();
-    var toUpsert = new ArrayList<>(segments);
-    for (var row : reusable) {
-      if (!row.getBoolean("open")) {
-        toUpsert.remove(row.getUUID("write_id"));
-        taskIds.add(row.getLong("task_id"));
-      }
-    }
+      SqlConnection tx, CreateHealRequest request, List<UUID> segments, List<Long> recentRepairs) {
+    var taskIds = new ArrayList<>(recentRepairs);
     return Database.run(
             tx,
             UPSERT_TASKS,
-            toUpsert.toArray(UUID[]::new),
+            segments.toArray(UUID[]::new),
             PriorityCodec.encode(effectivePriority(request)),
             request.mode().toString())
         .compose(rows -> {

@@ -61,17 +61,22 @@ public final class HealRequestRepository {
           FROM selected w CROSS JOIN mean_duration CROSS JOIN LATERAL (
             SELECT coalesce(bool_or(h.state = 'open' AND h.owner IS NOT NULL
                                     AND h.lease_until >= now()), false) AS running,
-                   coalesce(bool_or(h.state = 'done'), false) AS some_done,
+                   coalesce(bool_or(h.state = 'done' AND h.latest), false) AS some_done,
                    coalesce(bool_and(h.state = 'done'), true) AS all_done,
-                   coalesce(max(rt.failures), 0) AS failures,
-                   coalesce(sum(s.k + s.m), 0)::int AS shards,
+                   coalesce(max(h.request_failures), 0) AS failures,
+                   coalesce(sum(s.k + s.m) FILTER (WHERE h.latest), 0)::int AS shards,
                    min(p.queue_position) AS queue_position, max(h.due) AS due,
-                   coalesce(array_agg(h.result) FILTER (WHERE h.result IS NOT NULL), '{}')
-                     AS results
-              FROM heal_request_task rt JOIN heal_task h USING (task_id)
+                   coalesce(array_agg(h.result) FILTER (WHERE h.result IS NOT NULL AND h.latest),
+                            '{}') AS results,
+                   coalesce(array_agg(h.result)
+                              FILTER (WHERE h.result IS NOT NULL AND NOT h.latest),
+                            '{}') AS earlier_results
+              FROM (SELECT h.*, rt.failures AS request_failures,
+                           task_id = max(task_id) OVER (PARTITION BY h.write_id) AS latest
+                      FROM heal_request_task rt JOIN heal_task h USING (task_id)
+                     WHERE rt.request_id = w.request_id) h
               JOIN segment s ON s.write_id = h.write_id
-              LEFT JOIN queue_position p ON p.task_id = h.task_id
-             WHERE rt.request_id = w.request_id) t
+              LEFT JOIN queue_position p ON p.task_id = h.task_id) t
       )
       SELECT * FROM progress WHERE $2::text IS NULL OR current_status = $2
        ORDER BY request_id DESC LIMIT $4
@@ -198,6 +203,12 @@ public final class HealRequestRepository {
       results.add(JsonCodec.decode(json, HealResult.class));
     }
     boolean completed = status == HealStatus.COMPLETED;
+    if (completed) {
+    // The repairs of a segment's earlier tasks count, but only its latest validations.
+    for (var json : row.getArrayOfStrings("earlier_results")) {
+      results.add(HealResultMerger.withoutValidations(JsonCodec.decode(json, HealResult.class)));
+    }
+}
     boolean failed = status == HealStatus.FAILED || status == HealStatus.UNRECOVERABLE;
     return completed || (failed && !results.isEmpty())
         ? HealResultMerger.merge(results, row.getInteger("shards"))

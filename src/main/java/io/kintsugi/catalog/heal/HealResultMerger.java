@@ -31,6 +31,10 @@ public final class HealResultMerger {
         mergeValidations(results));
   }
 
+  static HealResult withoutValidations(HealResult result) {
+    return new HealResult(result.success(), result.shardsRepaired(), result.totalShards(), result.durationMillis(), result.strategyUsed(), List.of());
+  }
+
   /// Different strategies combine to HybridRepair. ManifestRepair is reported only if it is the
   /// sole strategy.
   private static @Nullable String mergeStrategies(List<HealResult> results) {

@@ -60,7 +60,26 @@ public final class HealTaskCompleter {
                  FROM (SELECT count(*) > 0 AS has_damage FROM heal_damage h
                         WHERE h.task_id = t.task_id) d)
        WHERE t.task_id = ANY($1::bigint[])
-      RETURNING t.task_id, t.state = 'open' AS reopened
+      RETURNING t.task_id, t.state = 'open' AS reopened, t.mode = 'OnDemand' AS on_demand
+      """;
+
+  /// Adds a task that checks every shard to the requests that joined an attempt after it had begun.
+  private static final String FOLLOW_UP =
+      """
+      WITH waiting AS (
+        SELECT t.write_id, t.priority, r.request_id
+          FROM heal_task t JOIN heal_request_task rt USING (task_id)
+          JOIN heal_request r USING (request_id)
+         WHERE t.task_id = ANY($1::bigint[]) AND t.state = 'done'
+           AND r.status IS NULL AND r.mode = 'OnDemand' AND r.created > t.claimed
+      ), added AS (
+        INSERT INTO heal_task (write_id, cause, priority, mode, requested, redundancy)
+        SELECT DISTINCT write_id, 'request', w.priority, 'OnDemand', true, s.m
+          FROM waiting w JOIN segment s USING (write_id) WHERE s.live
+        RETURNING task_id, write_id
+      )
+      INSERT INTO heal_request_task (request_id, task_id)
+      SELECT request_id, task_id FROM waiting JOIN added USING (write_id)
       """;
 
   private static final String REQUEUE =
@@ -156,7 +175,7 @@ public final class HealTaskCompleter {
     @Nullable String[] results = {resultJson(request)};
     Future<?> outcome =
         finished
-            ? close(tx, List.of(taskId), request.outcome(), results, request.reason())
+            ? close(tx, List.of(taskId), request.outcome(), results, request.reason(), request.verified())
             : request.outcome() == HealOutcome.INTERRUPTED
                 ? Database.run(tx, RELEASE_CLAIM, taskId)
                 : requeue(tx, request);
@@ -179,16 +198,23 @@ public final class HealTaskCompleter {
 
   /// Closes locked tasks that have the same outcome and completes their requests. Returns the tasks
   /// that stay open because new damage was reported.
+  ///
+  /// @param verified whether the attempts verified every shard
   static Future<List<Long>> close(
       SqlConnection tx,
       List<Long> taskIds,
       HealOutcome outcome,
       @Nullable String[] resultsJson,
-      @Nullable String reason) {
+      @Nullable String reason,
+      boolean verified) {
     Object ids = taskIds.toArray(Long[]::new);
     var deleteDamage = outcome == HealOutcome.GONE ? DELETE_ALL_DAMAGE : DELETE_HEALED_DAMAGE;
     return Database.run(tx, deleteDamage, ids)
         .compose(_ -> Database.run(tx, CLOSE, ids, outcome.toString(), resultsJson, reason))
+        .compose(rows ->
+            !verified && rows.stream().anyMatch(row -> row.getBoolean("on_demand"))
+                ? Database.run(tx, FOLLOW_UP, ids).map(rows)
+                : Future.succeededFuture(rows))
         .map(rows ->
             rows.stream()
                 .filter(row -> row.getBoolean("reopened"))

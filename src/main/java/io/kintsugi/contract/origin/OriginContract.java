@@ -469,10 +469,8 @@ public final class OriginContract {
     QUICK,
     /// Checks header and footer.
     NORMAL,
-    /// Checks the CRC and identity of every block.
-    DEEP,
-    /// Checks the SHA-256 of the shard against the manifest.
-    FORENSIC
+    /// Checks every block, and the SHA-256 of the shard against the authenticated manifest.
+    DEEP
   }
 
   /// Requests verification of one shard.
@@ -511,7 +509,9 @@ public final class OriginContract {
   ///
   /// @param manifestOnly whether only header or footer is damaged; requires at least DEEP
   /// @param manifestMissing whether the footer is missing entirely
-  /// @param footerSha256 the hex digest of a verified footer; requires at least NORMAL
+  /// @param footerSha256 the hex digest of a verified footer or, if the status is UNKNOWN, of the
+  ///   footer as read; requires at least NORMAL
+  /// @param shardSha256 the hex digest of header and blocks; requires DEEP
   /// @param readBytes the bytes read during verification
   public record ShardFinding(
       String name,
@@ -521,7 +521,32 @@ public final class OriginContract {
       boolean manifestOnly,
       boolean manifestMissing,
       @Nullable String footerSha256,
-      long readBytes) {}
+      @Nullable String shardSha256,
+      long readBytes) {
+    public ShardFinding(String name, long sizeBytes, ShardStatus status, @Nullable String detail, boolean manifestOnly, boolean manifestMissing, @Nullable String footerSha256, long readBytes) {
+      this(name, sizeBytes, status, detail, manifestOnly, manifestMissing, footerSha256, null, readBytes);
+    }
+
+    /// Settles what the origin could not decide without an authentic footer.
+    ///
+    /// A shard that claims an unknown key or format is corrupt unless it has the committed footer.
+    /// The blocks behind a damaged footer are intact only if they have the committed hash.
+    ///
+    /// @param committedShardSha256 null if the caller does not know it
+    public ShardFinding comparedWith(String committedFooterSha256, @Nullable String committedShardSha256) {
+      if (status == ShardStatus.UNKNOWN && footerSha256 != null && !footerSha256.equals(committedFooterSha256)) {
+        return asCorrupt("footer does not match the committed hash");
+      }
+      boolean blocksDiffer = shardSha256 != null && committedShardSha256 != null && !shardSha256.equals(committedShardSha256);
+      return blocksDiffer && (manifestOnly || status == ShardStatus.HEALTHY)
+          ? asCorrupt("blocks do not match the committed hash")
+          : this;
+    }
+
+    private ShardFinding asCorrupt(String reason) {
+      return new ShardFinding(name, sizeBytes, ShardStatus.CORRUPT, reason, false, false, footerSha256, shardSha256, readBytes);
+    }
+  }
 
   public record AcquireBandwidth(long bytes) {}
 

@@ -145,7 +145,7 @@ public final class PackRepairBatch {
     boolean readBack = readBackRequired.getAsBoolean();
     allReadBack &= readBack;
     return transfer
-        .readAndRebuild(chunks.next(), !readBack)
+        .readAndRebuild(chunks.next())
         .compose(rebuilt -> {
           CrashPoint.HEAL_READ.hit();
           return transfer.write(rebuilt, origins);
@@ -249,7 +249,7 @@ public final class PackRepairBatch {
       item.written.forEach(target -> refs.add(new RecordRef(item.segment, target)));
     }
     return verifier
-        .verify(refs, VerifyDepth.FORENSIC)
+        .verify(refs, VerifyDepth.DEEP)
         .map(observations ->
             items.stream()
                 .filter(item ->

@@ -64,7 +64,7 @@ public final class PackRepairPlan {
   /// Builds the damaged copies from a source record. Returns null unless the source has the
   /// expected header, an intact block and the committed footer.
   ///
-  /// The caller must still verify the copies, with [#checksumsMatch] or by reading them back.
+  /// The caller must still verify the copies with [#checksumsMatch].
   ///
   /// @param record header, block and footer of the source; modified in place
   static @Nullable Map<Integer, byte[]> rebuild(

@@ -42,10 +42,8 @@ final class PackRepairTransfer {
     this.env = env;
   }
 
-  /// Reads the sources and returns the items whose copies could be rebuilt.
-  ///
-  /// @param verifyChecksums false if the caller verifies the copies by reading them back
-  Future<List<PackRepairItem>> readAndRebuild(List<PackRepairItem> chunk, boolean verifyChecksums) {
+  /// Reads the sources and returns the items whose copies were rebuilt and match the manifest.
+  Future<List<PackRepairItem>> readAndRebuild(List<PackRepairItem> chunk) {
     var items = chunk.stream().filter(item -> !item.repair.isAborted()).toList();
     var byOrigin = new LinkedHashMap<String, List<PackRepairItem>>();
     for (var item : items) {
@@ -55,7 +53,7 @@ final class PackRepairTransfer {
     var bytes = new HashMap<PackRepairItem, byte[]>();
     byOrigin.forEach((origin, originItems) -> reads.add(read(origin, originItems, bytes)));
     return Future.all(reads)
-        .compose(_ -> env.compute(() -> rebuild(items, bytes, verifyChecksums)));
+        .compose(_ -> env.compute(() -> rebuild(items, bytes)));
   }
 
   private Future<Void> read(
@@ -83,7 +81,7 @@ final class PackRepairTransfer {
   }
 
   private List<PackRepairItem> rebuild(
-      List<PackRepairItem> items, Map<PackRepairItem, byte[]> bytes, boolean verifyChecksums) {
+      List<PackRepairItem> items, Map<PackRepairItem, byte[]> bytes) {
     var rebuilt = new ArrayList<PackRepairItem>();
     for (var item : items) {
       var record = bytes.get(item);
@@ -93,7 +91,7 @@ final class PackRepairTransfer {
               : PackRepairPlan.rebuild(
                   item.segment, item.source.index(), record, item.damagedIndexes, keys);
       if (copies != null
-          && (!verifyChecksums || PackRepairPlan.checksumsMatch(item.segment, copies))) {
+          && PackRepairPlan.checksumsMatch(item.segment, copies)) {
         item.rebuiltRecords = copies;
         rebuilt.add(item);
       }

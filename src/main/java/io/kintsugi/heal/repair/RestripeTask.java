@@ -52,7 +52,7 @@ final class RestripeTask {
       // Restriping computes new checksums, which would hide existing corruption permanently.
       hashesVerified = true;
       var all = shards.observations().stream().map(ShardObservation::index).toList();
-      return shards.verifyHashes(all).map(_ -> new RepairStep.Replan());
+      return shards.verifyFully(all).map(_ -> new RepairStep.Replan());
     }
     var version = task.versionId();
     if (version == null) {

@@ -77,7 +77,7 @@ public final class SegmentRepair {
   private long rebuildNanos;
   private long readBackNanos;
   private int passes;
-  private boolean sourcesRehashed;
+  private boolean hashSources;
   private @Nullable RepairOutcome abortOutcome;
   private @Nullable ShardReconstructor activeReconstructor;
 
@@ -200,6 +200,7 @@ public final class SegmentRepair {
             targets,
             footer,
             segment.shardSha256(),
+ hashSources,
             memory.blocks(),
             throttle);
     activeReconstructor = reconstructor;
@@ -245,7 +246,7 @@ public final class SegmentRepair {
     for (var target : written) {
       checks.add(
           shards
-              .verify(target.location(), VerifyDepth.FORENSIC)
+              .verify(target.location(), VerifyDepth.DEEP)
               .onSuccess(observation -> {
                 if (observation.isHealthy()) {
                   verified.add(target);
@@ -396,8 +397,9 @@ public final class SegmentRepair {
         });
   }
 
-  /// Valid blocks with a wrong shard hash mean that a source was written incorrectly. Rehashes the
-  /// sources to identify it; if none is identified, nothing is committed.
+  /// Valid blocks with a wrong shard hash mean that a source was forged or written incorrectly.
+  /// Verifying the sources usually identifies it. Later passes also hash what they read, because an
+  /// origin can return different bytes to each reader.
   private Future<RepairOutcome> onChecksumMismatch(
       List<Integer> sources, ShardReconstructor.Outcome outcome) {
     LOG.error(
@@ -405,11 +407,11 @@ public final class SegmentRepair {
         claim.task().taskId(),
         segment.writeId(),
         outcome.mismatched());
-    if (sourcesRehashed) {
+    if (hashSources) {
       return retryLater("the rebuilt shards do not match the manifest hashes");
     }
-    sourcesRehashed = true;
-    return shards.verifyHashes(sources).compose(_ -> planAndExecute());
+    hashSources = true;
+    return shards.verifyFully(sources).compose(_ -> planAndExecute());
   }
 
   /// Stores the damage that only this attempt has seen. Otherwise the durability report and its

@@ -49,7 +49,6 @@ final class SegmentShardSet {
   private final Set<String> outAttemptIds = new HashSet<>();
 
   private @Nullable Integer minCopies;
-  private VerifyDepth fullDepth = VerifyDepth.DEEP;
 
   SegmentShardSet(
       RuntimeEnvironment env,
@@ -221,17 +220,10 @@ final class SegmentShardSet {
     };
   }
 
-  /// Verifies every block of these shards.
+  /// Compares these shards with their manifest hashes.
   Future<Void> verifyFully(Collection<Integer> indexes) {
-    return Future.all(indexes.stream().map(index -> verifyIndex(index, fullDepth)).toList())
+    return Future.all(indexes.stream().map(index -> verifyIndex(index, VerifyDepth.DEEP)).toList())
         .mapEmpty();
-  }
-
-  /// Also compares the shards with their manifest hashes, as do all later full verifications, so
-  /// that a shallower check cannot override the finding.
-  Future<Void> verifyHashes(Collection<Integer> indexes) {
-    fullDepth = VerifyDepth.FORENSIC;
-    return verifyFully(indexes);
   }
 
   private Future<Void> refreshOrigins() {

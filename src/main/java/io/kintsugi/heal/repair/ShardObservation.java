@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// The observed state of one copy of a shard.
 ///
 /// @param manifestOnly whether the damage is limited to the header or footer
-/// @param deep whether every block was verified, not only existence and size
+/// @param deep whether every block was compared with the manifest
 /// @param hasFooter whether the copy has the intact committed footer, regardless of other damage
 @Pure
 public record ShardObservation(
@@ -45,10 +45,11 @@ public record ShardObservation(
         location, status, false, deep, status == ShardStatus.HEALTHY, detail);
   }
 
-  /// Compares an origin's finding with the size and footer hash in the catalog.
+  /// Compares an origin's finding with the size and hashes in the catalog.
   public static ShardObservation of(
-      Segment segment, ShardLocation location, ShardFinding finding, VerifyDepth depth) {
-    boolean deep = depth == VerifyDepth.DEEP || depth == VerifyDepth.FORENSIC;
+      Segment segment, ShardLocation location, ShardFinding reported, VerifyDepth depth) {
+    var finding = reported.comparedWith(segment.footerSha256(), segment.shardSha256().get(location.index()));
+    boolean deep = depth == VerifyDepth.DEEP;
     var detail = finding.detail() == null ? "" : finding.detail();
     if (finding.status() != ShardStatus.HEALTHY) {
       boolean missing = finding.status() == ShardStatus.MISSING;
@@ -57,7 +58,7 @@ public record ShardObservation(
           finding.status(),
           finding.manifestOnly(),
           deep || missing,
-          segment.footerSha256().equals(finding.footerSha256()),
+          finding.status().isDamage() && segment.footerSha256().equals(finding.footerSha256()),
           detail);
     }
     if (finding.sizeBytes() != segment.shardBytes()) {

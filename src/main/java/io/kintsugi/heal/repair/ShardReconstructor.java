@@ -6,6 +6,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.format.ClusterKey;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.heal.throttle.HealThrottle;
@@ -34,6 +35,7 @@ final class ShardReconstructor {
   private final ShardHeader header;
   private final ClusterKey key;
   private final Map<Integer, SourceShardReader> sources;
+  private final Map<Integer, ShardDigest> sourceDigests = new HashMap<>();
   private final List<ShardTarget> targets;
   private final byte[] footer;
   private final List<String> shardSha256;
@@ -63,6 +65,7 @@ final class ShardReconstructor {
     }
   }
 
+  /// @param hashSources whether to compare the sources with their manifest hashes as well
   ShardReconstructor(
       RuntimeEnvironment env,
       ShardHeader header,
@@ -71,6 +74,7 @@ final class ShardReconstructor {
       List<ShardTarget> targets,
       byte[] footer,
       List<String> shardSha256,
+      boolean hashSources,
       int maxStripesPerStep,
       HealThrottle throttle) {
     this.env = env;
@@ -82,6 +86,9 @@ final class ShardReconstructor {
     this.shardSha256 = shardSha256;
     this.maxStripesPerStep = maxStripesPerStep;
     this.throttle = throttle;
+    if (hashSources) {
+      sources.keySet().forEach(index -> sourceDigests.put(index, new ShardDigest(header.withIndex(index))));
+    }
   }
 
   /// Runs the pass. Never fails; errors are reported in the outcome.
@@ -163,7 +170,10 @@ final class ShardReconstructor {
     }
     var digests = new HashMap<Integer, ShardDigest>();
     activeTargets().forEach(target -> digests.put(target.index(), target.digest()));
-    env.compute(() -> StripeReconstructor.rebuild(header, key, firstStripe, blocks, digests))
+    env.compute(() -> {
+          hashSources(blocks);
+          return StripeReconstructor.rebuild(header, key, firstStripe, blocks, digests);
+        })
         .onComplete(_ -> releaseBuffers(blocks))
         .onSuccess(rebuilt -> {
           if (!rebuilt.corruptSources().isEmpty()) {
@@ -176,6 +186,11 @@ final class ShardReconstructor {
           LOG.error("Failed to reconstruct stripe={}", firstStripe, cause);
           fail(Set.of());
         });
+  }
+
+  private void hashSources(Map<Integer, List<Buffer>> blocks) {
+    sourceDigests.forEach((index, digest) ->
+        blocks.getOrDefault(index, List.of()).forEach(block -> digest.update(ZeroCopyBuffers.view(block))));
   }
 
   private static void releaseBuffers(Map<Integer, List<Buffer>> blocks) {
@@ -197,6 +212,16 @@ final class ShardReconstructor {
   /// Writes the footer only to targets that match their manifest hash.
   private void verifyAndSeal() {
     CrashPoint.HEAL_READ.hit();
+    var forged = new HashSet<Integer>();
+    sourceDigests.forEach((index, digest) -> {
+      if (!digest.finish().equals(shardSha256.get(index))) {
+        forged.add(index);
+      }
+    });
+    if (!forged.isEmpty()) {
+      fail(forged);
+      return;
+    }
     sources.values().forEach(SourceShardReader::cancel);
     var mismatched = new HashSet<Integer>();
     var sealed = new ArrayList<Future<Void>>();

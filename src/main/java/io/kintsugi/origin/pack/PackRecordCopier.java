@@ -181,7 +181,7 @@ public final class PackRecordCopier {
     long fileBytes = PackRecord.fileBytes(copy.bytes.length);
     var checker =
         new ShardChecker(
-            ShardFindingMapper.checkerDepth(VerifyDepth.FORENSIC),
+            ShardFindingMapper.checkerDepth(VerifyDepth.DEEP),
             ShardChecker.ExpectedShard.of(copy.name),
             origin.keys(),
             fileBytes);
@@ -204,8 +204,8 @@ public final class PackRecordCopier {
             path, copy.location, fileBytes, report, layout, copy.bytes.length);
     return finding.status() == ShardStatus.HEALTHY
             && !copy.footerSha256.equals(report.footerSha256())
-        ? ShardFindingMapper.footerMismatch(finding, copy.location, VerifyDepth.FORENSIC)
-        : finding;
+        ? ShardFindingMapper.footerMismatch(finding, copy.location, VerifyDepth.DEEP)
+        : finding.comparedWith(copy.footerSha256, null);
   }
 
   private Future<?> write() {
@@ -245,7 +245,7 @@ public final class PackRecordCopier {
   private Future<?> readBack(String pack, List<Copy> packCopies) {
     var records = packCopies.stream().map(Copy::expectedCopy).toList();
     var verifyRequest =
-        new VerifyRecords(pack, request.incarnation(), VerifyDepth.FORENSIC, null, false, records);
+        new VerifyRecords(pack, request.incarnation(), VerifyDepth.DEEP, null, false, records);
     return PackVerifier.verify(origin, verifyRequest)
         .onSuccess(response -> {
           var findingsByName = new HashMap<String, ShardFinding>();

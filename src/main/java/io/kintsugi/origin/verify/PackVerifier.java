@@ -130,7 +130,7 @@ public final class PackVerifier {
           addIfUnhealthy(
               record.footerSha256().equals(finding.footerSha256())
                       || finding.status() != ShardStatus.HEALTHY
-                  ? finding
+                  ? finding.comparedWith(record.footerSha256(), null)
                   : ShardFindingMapper.footerMismatch(finding, record.location(), depth));
           return null;
         });

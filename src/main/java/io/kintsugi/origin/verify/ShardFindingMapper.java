@@ -91,7 +91,8 @@ public final class ShardFindingMapper {
             : report.detail() + locationSuffix(packLocation),
         blocksIntact,
         layout == null ? sizeBytes < MIN_SHARD_BYTES : sizeBytes <= layout.layout().footerOffset(),
-        report.manifest() == null ? null : report.footerSha256(),
+        report.manifest() == null && status != ShardStatus.UNKNOWN ? null : report.footerSha256(),
+ report.shardSha256(),
         readBytes);
   }
 
@@ -152,6 +153,7 @@ public final class ShardFindingMapper {
         checkerDepth(depth).readsBlocks(),
         false,
         intact.footerSha256(),
+ intact.shardSha256(),
         intact.readBytes());
   }
 
@@ -159,7 +161,6 @@ public final class ShardFindingMapper {
     return switch (depth) {
       case QUICK, NORMAL -> ShardChecker.Depth.NORMAL;
       case DEEP -> ShardChecker.Depth.DEEP;
-      case FORENSIC -> ShardChecker.Depth.FORENSIC;
     };
   }
 }

@@ -10,6 +10,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.ShardCheckResult;
 import io.kintsugi.format.ShardChecker;
+import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
@@ -153,11 +154,20 @@ public final class ShardVerifier {
         .compose(tail -> {
           recoveredHeader = headerFromFooter(tail);
           if (recoveredHeader == null) {
-            return Future.succeededFuture(first);
+            return Future.succeededFuture(first.withFooterSha256(footerSha256(tail)));
           }
           checker = newChecker(ShardChecker.ExpectedShard.of(recoveredHeader));
           return check();
         });
+  }
+
+  /// Hashes the footer that the trailer delimits, or the whole tail if there is no such footer.
+  private static String footerSha256(byte[] tail) {
+    int trailerOffset = Math.max(0, tail.length - ShardFooter.TRAILER_BYTES);
+    int length = ShardFooter.lengthFromTrailer(Arrays.copyOfRange(tail, trailerOffset, tail.length));
+    return length < 0 || length > tail.length
+        ? ShardDigest.ofFooter(tail)
+        : ShardDigest.ofFooter(tail, tail.length - length, length);
   }
 
   private @Nullable ShardHeader headerFromFooter(byte[] tail) {

@@ -55,7 +55,7 @@ public final class ScanEstimator {
     return switch (depth) {
       case QUICK -> objects * 1000 / QUICK_OBJECTS_PER_SECOND;
       case NORMAL -> objects * 1000 / NORMAL_OBJECTS_PER_SECOND;
-      case DEEP, FORENSIC -> {
+      case DEEP -> {
         long bytesPerSecond =
             limitBytesPerSecond == 0
                 ? DEEP_BYTES_PER_SECOND

@@ -115,7 +115,7 @@ class PackRepairBatchTest {
     assertThat(services.catalog.healResults).isEmpty();
     assertThat(services.origins.packChecks)
         .anyMatch(check ->
-            check.request().depth() == VerifyDepth.FORENSIC
+            check.request().depth() == VerifyDepth.DEEP
                 && check.request().records().size() == COUNT);
   }
 
