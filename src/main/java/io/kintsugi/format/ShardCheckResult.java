@@ -37,7 +37,17 @@ public record ShardCheckResult(
 
   /// Adds the digest of a footer that the caller located without the header.
   public ShardCheckResult withFooterSha256(String sha256) {
-    return new ShardCheckResult(status, depth, defects, defectCount, header, manifest, sha256, shardSha256, blocksIntact, footerMissing);
+    return new ShardCheckResult(
+        status,
+        depth,
+        defects,
+        defectCount,
+        header,
+        manifest,
+        sha256,
+        shardSha256,
+        blocksIntact,
+        footerMissing);
   }
 
   /// Describes the first defect, or returns null if there is none.

@@ -1,6 +1,5 @@
 package io.kintsugi.catalog;
 
-import java.util.Objects;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
@@ -55,6 +54,7 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -408,12 +408,15 @@ class CatalogHealIT {
     Runnable repair =
         () -> {
           report(null, damage(segment, 0));
-          complete(claim("me", 1).getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
+          complete(
+              claim("me", 1).getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
         };
     repair.run();
     assertThat(requestHealthy().shardsRepaired()).as("no scan").isZero();
     catalog.call(CREATE_SCAN, new CreateScan("{}", Priority.NORMAL));
-    assertThat(requestHealthy()).as("the scan started after the heal").isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
+    assertThat(requestHealthy())
+        .as("the scan started after the heal")
+        .isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
 
     repair.run();
     var joined = requestHealthy();
@@ -435,7 +438,15 @@ class CatalogHealIT {
     var request = request("k", 3);
     catalog.call(
         COMPLETE_HEAL,
-        new CompleteHeal(running.taskId(), running.attempt(), "me", HealOutcome.HEALED, healResult(1, "ParityShardRepair"), null, 0, false));
+        new CompleteHeal(
+            running.taskId(),
+            running.attempt(),
+            "me",
+            HealOutcome.HEALED,
+            healResult(1, "ParityShardRepair"),
+            null,
+            0,
+            false));
     assertThat(reload(request).status()).isEqualTo(HealStatus.QUEUED);
 
     var check = claim("me", 1).getFirst();

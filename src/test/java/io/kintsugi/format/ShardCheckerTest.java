@@ -252,8 +252,11 @@ final class ShardCheckerTest {
     var checksum = new CRC32C();
     checksum.update(file, 0, 124);
     ByteBuffer.wrap(file).putInt(124, (int) checksum.getValue());
-    assertThat(check(Depth.DEEP, expectedByName(WRITE, 1), file).status()).isEqualTo(ShardCheckStatus.UNKNOWN);
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).status()).as("the manifest says that the format is a known one").isEqualTo(ShardCheckStatus.CORRUPT);
+    assertThat(check(Depth.DEEP, expectedByName(WRITE, 1), file).status())
+        .isEqualTo(ShardCheckStatus.UNKNOWN);
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).status())
+        .as("the manifest says that the format is a known one")
+        .isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test

@@ -1,9 +1,9 @@
 package io.kintsugi.heal;
 
 import io.kintsugi.common.ShardHeaders;
-import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;

@@ -146,7 +146,8 @@ class HealVerticleTest {
     for (var location : services.catalog.segment(stored).locations()) {
       assertThat(location.packed()).isNotNull();
     }
-    assertThat(services.origins.verified).contains(HealFixture.readBack(services.catalog.segment(stored), 0));
+    assertThat(services.origins.verified)
+        .contains(HealFixture.readBack(services.catalog.segment(stored), 0));
   }
 
   @Test
@@ -316,7 +317,8 @@ class HealVerticleTest {
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
     assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
-    assertThat(services.origins.verified).doesNotContain(HealFixture.readBack(services.catalog.segment(stored), 3));
+    assertThat(services.origins.verified)
+        .doesNotContain(HealFixture.readBack(services.catalog.segment(stored), 3));
     assertThat(Objects.requireNonNull(completion.result()).validations())
         .extracting(v -> v.type())
         .doesNotContain("ReadBack");
@@ -355,7 +357,8 @@ class HealVerticleTest {
     disk.reportsAllHealthy = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
-    assertThat(services.origins.disk("disk-a").files.values()).containsExactly(stored.files().getFirst());
+    assertThat(services.origins.disk("disk-a").files.values())
+        .containsExactly(stored.files().getFirst());
   }
 
   @Test

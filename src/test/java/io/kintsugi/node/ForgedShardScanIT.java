@@ -60,7 +60,10 @@ class ForgedShardScanIT {
       }
     }
     assertThat(firstShardStatuses(keys)).containsOnly("corrupt");
-    for (var strategy : List.of("'Full'", "'Targeted','targets':[{'bucket':'forged','prefix':'N'},{'bucket':'forged','prefix':'U'}]")) {
+    for (var strategy :
+        List.of(
+            "'Full'",
+            "'Targeted','targets':[{'bucket':'forged','prefix':'N'},{'bucket':'forged','prefix':'U'}]")) {
       var scan = post("/admin/scan/start", "{'strategy':{'mode':'Deep','type':" + strategy + "}}");
       var issues = node.rest().awaitScan(scan.path("scan_id").asText()).path("issues");
       assertThat(issues.findValuesAsText("object")).as(strategy).containsAll(keys);
@@ -111,11 +114,17 @@ class ForgedShardScanIT {
     } else {
       var fields = packed.getFirst().split(" ", -1);
       var path = data.resolve("origins").resolve(fields[0]);
-      forge(path, Long.parseLong(fields[1]), Integer.parseInt(fields[2]), ShardHeader.BYTES, disguise);
+      forge(
+          path,
+          Long.parseLong(fields[1]),
+          Integer.parseInt(fields[2]),
+          ShardHeader.BYTES,
+          disguise);
     }
   }
 
-  private static void forge(Path path, long offset, int length, int block, Disguise disguise) throws Exception {
+  private static void forge(Path path, long offset, int length, int block, Disguise disguise)
+      throws Exception {
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
       var shard = ByteBuffer.allocate(length);
       file.seek(offset);

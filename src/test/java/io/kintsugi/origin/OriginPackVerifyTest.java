@@ -256,11 +256,18 @@ class OriginPackVerifyTest {
             1 + 137L * VICTIM);
     put(VICTIM, foreign.packed(0));
     var location = locations.get(VICTIM);
-    var committed = List.of(new ExpectedRecord(name(VICTIM), location.offset(), location.sizeBytes(), foreign.footerSha256(0)));
+    var committed =
+        List.of(
+            new ExpectedRecord(
+                name(VICTIM), location.offset(), location.sizeBytes(), foreign.footerSha256(0)));
     for (var depth : List.of(NORMAL, DEEP)) {
       assertThat(verify(VICTIM, depth).status()).isEqualTo(UNKNOWN);
-      assertThat(fixture.verifyRecords("disk-1", packName(), depth, null, committed).findings()).extracting(ShardFinding::status).containsExactly(UNKNOWN);
-      assertThat(verifyPack(depth).findings()).extracting(ShardFinding::status).containsExactly(CORRUPT);
+      assertThat(fixture.verifyRecords("disk-1", packName(), depth, null, committed).findings())
+          .extracting(ShardFinding::status)
+          .containsExactly(UNKNOWN);
+      assertThat(verifyPack(depth).findings())
+          .extracting(ShardFinding::status)
+          .containsExactly(CORRUPT);
     }
   }
 
@@ -352,8 +359,7 @@ class OriginPackVerifyTest {
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> verifyPack(DEEP));
   }
 
-  private void assertStatusByDepth(
-      ShardStatus quick, ShardStatus normal, ShardStatus deep)
+  private void assertStatusByDepth(ShardStatus quick, ShardStatus normal, ShardStatus deep)
       throws Exception {
     var expectedByDepth = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep);
     for (var depth : VerifyDepth.values()) {

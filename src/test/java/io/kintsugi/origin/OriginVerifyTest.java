@@ -191,7 +191,7 @@ class OriginVerifyTest {
         .isEqualTo(HEALTHY);
     assertThat(fixture.damages).isEmpty();
     for (int attempt = 0; attempt < 2; attempt++) {
- var finding = verify(DEEP);
+      var finding = verify(DEEP);
       assertThat(finding.status()).isEqualTo(UNREACHABLE);
       assertThat(finding.detail()).contains("suspected bad sector");
     }
@@ -355,8 +355,7 @@ class OriginVerifyTest {
         INVALID_REQUEST, () -> fixture.verifyPartition("disk-1", "../", QUICK, null));
   }
 
-  private void assertStatusByDepth(
-      ShardStatus quick, ShardStatus normal, ShardStatus deep)
+  private void assertStatusByDepth(ShardStatus quick, ShardStatus normal, ShardStatus deep)
       throws Exception {
     assertThat(List.of(verify(QUICK), verify(NORMAL), verify(DEEP)))
         .extracting(ShardFinding::status)

@@ -180,7 +180,7 @@ public final class InMemoryDisk {
         manifestOnly,
         false,
         report.manifest() == null && status != ShardStatus.UNKNOWN ? null : report.footerSha256(),
- reportsAllHealthy ? null : report.shardSha256(),
+        reportsAllHealthy ? null : report.shardSha256(),
         depth == VerifyDepth.NORMAL ? StripeLayout.FILE_HEADER_BYTES : file.length);
   }
 

@@ -204,11 +204,11 @@ public final class HealRequestRepository {
     }
     boolean completed = status == HealStatus.COMPLETED;
     if (completed) {
-    // The repairs of a segment's earlier tasks count, but only its latest validations.
-    for (var json : row.getArrayOfStrings("earlier_results")) {
-      results.add(HealResultMerger.withoutValidations(JsonCodec.decode(json, HealResult.class)));
+      // The repairs of a segment's earlier tasks count, but only its latest validations.
+      for (var json : row.getArrayOfStrings("earlier_results")) {
+        results.add(HealResultMerger.withoutValidations(JsonCodec.decode(json, HealResult.class)));
+      }
     }
-}
     boolean failed = status == HealStatus.FAILED || status == HealStatus.UNRECOVERABLE;
     return completed || (failed && !results.isEmpty())
         ? HealResultMerger.merge(results, row.getInteger("shards"))

@@ -32,7 +32,13 @@ public final class HealResultMerger {
   }
 
   static HealResult withoutValidations(HealResult result) {
-    return new HealResult(result.success(), result.shardsRepaired(), result.totalShards(), result.durationMillis(), result.strategyUsed(), List.of());
+    return new HealResult(
+        result.success(),
+        result.shardsRepaired(),
+        result.totalShards(),
+        result.durationMillis(),
+        result.strategyUsed(),
+        List.of());
   }
 
   /// Different strategies combine to HybridRepair. ManifestRepair is reported only if it is the

@@ -175,7 +175,13 @@ public final class HealTaskCompleter {
     @Nullable String[] results = {resultJson(request)};
     Future<?> outcome =
         finished
-            ? close(tx, List.of(taskId), request.outcome(), results, request.reason(), request.verified())
+            ? close(
+                tx,
+                List.of(taskId),
+                request.outcome(),
+                results,
+                request.reason(),
+                request.verified())
             : request.outcome() == HealOutcome.INTERRUPTED
                 ? Database.run(tx, RELEASE_CLAIM, taskId)
                 : requeue(tx, request);

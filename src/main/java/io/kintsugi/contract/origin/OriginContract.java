@@ -523,8 +523,25 @@ public final class OriginContract {
       @Nullable String footerSha256,
       @Nullable String shardSha256,
       long readBytes) {
-    public ShardFinding(String name, long sizeBytes, ShardStatus status, @Nullable String detail, boolean manifestOnly, boolean manifestMissing, @Nullable String footerSha256, long readBytes) {
-      this(name, sizeBytes, status, detail, manifestOnly, manifestMissing, footerSha256, null, readBytes);
+    public ShardFinding(
+        String name,
+        long sizeBytes,
+        ShardStatus status,
+        @Nullable String detail,
+        boolean manifestOnly,
+        boolean manifestMissing,
+        @Nullable String footerSha256,
+        long readBytes) {
+      this(
+          name,
+          sizeBytes,
+          status,
+          detail,
+          manifestOnly,
+          manifestMissing,
+          footerSha256,
+          null,
+          readBytes);
     }
 
     /// Settles what the origin could not decide without an authentic footer.
@@ -533,18 +550,33 @@ public final class OriginContract {
     /// The blocks behind a damaged footer are intact only if they have the committed hash.
     ///
     /// @param committedShardSha256 null if the caller does not know it
-    public ShardFinding comparedWith(String committedFooterSha256, @Nullable String committedShardSha256) {
-      if (status == ShardStatus.UNKNOWN && footerSha256 != null && !footerSha256.equals(committedFooterSha256)) {
+    public ShardFinding comparedWith(
+        String committedFooterSha256, @Nullable String committedShardSha256) {
+      if (status == ShardStatus.UNKNOWN
+          && footerSha256 != null
+          && !footerSha256.equals(committedFooterSha256)) {
         return asCorrupt("footer does not match the committed hash");
       }
-      boolean blocksDiffer = shardSha256 != null && committedShardSha256 != null && !shardSha256.equals(committedShardSha256);
+      boolean blocksDiffer =
+          shardSha256 != null
+              && committedShardSha256 != null
+              && !shardSha256.equals(committedShardSha256);
       return blocksDiffer && (manifestOnly || status == ShardStatus.HEALTHY)
           ? asCorrupt("blocks do not match the committed hash")
           : this;
     }
 
     private ShardFinding asCorrupt(String reason) {
-      return new ShardFinding(name, sizeBytes, ShardStatus.CORRUPT, reason, false, false, footerSha256, shardSha256, readBytes);
+      return new ShardFinding(
+          name,
+          sizeBytes,
+          ShardStatus.CORRUPT,
+          reason,
+          false,
+          false,
+          footerSha256,
+          shardSha256,
+          readBytes);
     }
   }
 

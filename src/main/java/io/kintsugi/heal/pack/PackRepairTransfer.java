@@ -52,8 +52,7 @@ final class PackRepairTransfer {
     var reads = new ArrayList<Future<Void>>();
     var bytes = new HashMap<PackRepairItem, byte[]>();
     byOrigin.forEach((origin, originItems) -> reads.add(read(origin, originItems, bytes)));
-    return Future.all(reads)
-        .compose(_ -> env.compute(() -> rebuild(items, bytes)));
+    return Future.all(reads).compose(_ -> env.compute(() -> rebuild(items, bytes)));
   }
 
   private Future<Void> read(
@@ -90,8 +89,7 @@ final class PackRepairTransfer {
               ? null
               : PackRepairPlan.rebuild(
                   item.segment, item.source.index(), record, item.damagedIndexes, keys);
-      if (copies != null
-          && PackRepairPlan.checksumsMatch(item.segment, copies)) {
+      if (copies != null && PackRepairPlan.checksumsMatch(item.segment, copies)) {
         item.rebuiltRecords = copies;
         rebuilt.add(item);
       }

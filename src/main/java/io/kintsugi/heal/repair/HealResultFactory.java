@@ -30,7 +30,10 @@ public final class HealResultFactory {
     if (!repaired.isEmpty() || fullyVerified) {
       validations.add(
           new Validation(
-              "Checksum", true, fullyVerified ? "Object checksum verified" : "Checksums of the new shards verified", toMillis(timings.rebuildNanos())));
+              "Checksum",
+              true,
+              fullyVerified ? "Object checksum verified" : "Checksums of the new shards verified",
+              toMillis(timings.rebuildNanos())));
     }
     validations.add(
         new Validation(

@@ -200,7 +200,7 @@ public final class SegmentRepair {
             targets,
             footer,
             segment.shardSha256(),
- hashSources,
+            hashSources,
             memory.blocks(),
             throttle);
     activeReconstructor = reconstructor;

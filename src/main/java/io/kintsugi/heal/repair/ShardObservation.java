@@ -48,7 +48,8 @@ public record ShardObservation(
   /// Compares an origin's finding with the size and hashes in the catalog.
   public static ShardObservation of(
       Segment segment, ShardLocation location, ShardFinding reported, VerifyDepth depth) {
-    var finding = reported.comparedWith(segment.footerSha256(), segment.shardSha256().get(location.index()));
+    var finding =
+        reported.comparedWith(segment.footerSha256(), segment.shardSha256().get(location.index()));
     boolean deep = depth == VerifyDepth.DEEP;
     var detail = finding.detail() == null ? "" : finding.detail();
     if (finding.status() != ShardStatus.HEALTHY) {

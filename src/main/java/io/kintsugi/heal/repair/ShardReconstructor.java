@@ -5,8 +5,8 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.format.ClusterKey;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.heal.throttle.HealThrottle;
@@ -87,7 +87,9 @@ final class ShardReconstructor {
     this.maxStripesPerStep = maxStripesPerStep;
     this.throttle = throttle;
     if (hashSources) {
-      sources.keySet().forEach(index -> sourceDigests.put(index, new ShardDigest(header.withIndex(index))));
+      sources
+          .keySet()
+          .forEach(index -> sourceDigests.put(index, new ShardDigest(header.withIndex(index))));
     }
   }
 
@@ -170,10 +172,11 @@ final class ShardReconstructor {
     }
     var digests = new HashMap<Integer, ShardDigest>();
     activeTargets().forEach(target -> digests.put(target.index(), target.digest()));
-    env.compute(() -> {
-          hashSources(blocks);
-          return StripeReconstructor.rebuild(header, key, firstStripe, blocks, digests);
-        })
+    env.compute(
+            () -> {
+              hashSources(blocks);
+              return StripeReconstructor.rebuild(header, key, firstStripe, blocks, digests);
+            })
         .onComplete(_ -> releaseBuffers(blocks))
         .onSuccess(rebuilt -> {
           if (!rebuilt.corruptSources().isEmpty()) {
@@ -190,7 +193,9 @@ final class ShardReconstructor {
 
   private void hashSources(Map<Integer, List<Buffer>> blocks) {
     sourceDigests.forEach((index, digest) ->
-        blocks.getOrDefault(index, List.of()).forEach(block -> digest.update(ZeroCopyBuffers.view(block))));
+        blocks
+            .getOrDefault(index, List.of())
+            .forEach(block -> digest.update(ZeroCopyBuffers.view(block))));
   }
 
   private static void releaseBuffers(Map<Integer, List<Buffer>> blocks) {

@@ -92,7 +92,7 @@ public final class ShardFindingMapper {
         blocksIntact,
         layout == null ? sizeBytes < MIN_SHARD_BYTES : sizeBytes <= layout.layout().footerOffset(),
         report.manifest() == null && status != ShardStatus.UNKNOWN ? null : report.footerSha256(),
- report.shardSha256(),
+        report.shardSha256(),
         readBytes);
   }
 
@@ -153,7 +153,7 @@ public final class ShardFindingMapper {
         checkerDepth(depth).readsBlocks(),
         false,
         intact.footerSha256(),
- intact.shardSha256(),
+        intact.shardSha256(),
         intact.readBytes());
   }
 

@@ -164,7 +164,8 @@ public final class ShardVerifier {
   /// Hashes the footer that the trailer delimits, or the whole tail if there is no such footer.
   private static String footerSha256(byte[] tail) {
     int trailerOffset = Math.max(0, tail.length - ShardFooter.TRAILER_BYTES);
-    int length = ShardFooter.lengthFromTrailer(Arrays.copyOfRange(tail, trailerOffset, tail.length));
+    int length =
+        ShardFooter.lengthFromTrailer(Arrays.copyOfRange(tail, trailerOffset, tail.length));
     return length < 0 || length > tail.length
         ? ShardDigest.ofFooter(tail)
         : ShardDigest.ofFooter(tail, tail.length - length, length);

@@ -137,7 +137,8 @@ public final class DamageClassifier {
   /// Compares a finding with the size and hashes in the catalog.
   static ShardAssessment classifyFinding(
       Segment segment, ShardLocation location, ShardFinding reported, VerifyDepth depth) {
-    var finding = reported.comparedWith(segment.footerSha256(), segment.shardSha256().get(location.index()));
+    var finding =
+        reported.comparedWith(segment.footerSha256(), segment.shardSha256().get(location.index()));
     var detail = detail(location, finding);
     if (finding.status() != ShardStatus.HEALTHY) {
       // A shard truncated within its blocks has lost more than its manifest.
