@@ -33,7 +33,8 @@ x-environment: &environment
   # HAProxy terminates TLS, and only HAProxy can reach the private network from outside.
   KINTSUGI_TLS: "off"
   KINTSUGI_ALLOW_PLAIN_HTTP: "true"
-  KINTSUGI_S3_BEHIND_TLS_PROXY: "on"
+  # The range from which HAProxy gets its address.
+  KINTSUGI_TRUSTED_PROXIES: 172.30.57.128/25
 
 services:
   n1:

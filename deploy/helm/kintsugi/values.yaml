@@ -38,6 +38,11 @@ resources:
 service:
   type: ClusterIP
 
+# Addresses or CIDR ranges of an ingress controller that sets X-Forwarded-For and X-Forwarded-Proto.
+# Anything in them can choose its client address, so do not list the whole pod network unless
+# networkPolicy.clients admits only the ingress.
+trustedProxies: []
+
 # No two pods share a value of this node label. Use topology.kubernetes.io/zone for one per zone.
 antiAffinityTopologyKey: kubernetes.io/hostname
 nodeSelector: {}

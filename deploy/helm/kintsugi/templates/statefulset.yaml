@@ -66,6 +66,9 @@ spec:
             - {name: KINTSUGI_TLS_CERT, value: /etc/kintsugi/tls/tls.crt}
             - {name: KINTSUGI_TLS_KEY, value: /etc/kintsugi/tls/tls.key}
             - {name: KINTSUGI_HEAP, value: {{ .Values.heap | quote }}}
+            {{- with .Values.trustedProxies }}
+            - {name: KINTSUGI_TRUSTED_PROXIES, value: {{ join "," . | quote }}}
+            {{- end }}
             # Gives the Service time to remove the pod before its ports close.
             - {name: KINTSUGI_SHUTDOWN_DELAY, value: 10s}
             {{- range $name, $value := .Values.env }}

@@ -130,10 +130,14 @@ paths:
   /api/v1/audit:
     get:
       operationId: listAuditEntries
-      summary: List administrative changes, newest first
+      summary: List administrative changes and failed logins, newest first
       tags: [access]
       x-permission: admin
       parameters:
+        - name: kind
+          in: query
+          description: Only entries of this kind
+          schema: {type: string, enum: [changes, failed-logins]}
         - {name: user, in: query, description: Only this user's calls, schema: {type: string}}
         - name: period
           in: query
@@ -264,11 +268,11 @@ components:
         time: {type: string, format: date-time}
         node: {type: string}
         user: {type: string}
-        credential: {type: string, description: "A token id, configured or loopback"}
+        credential: {type: string, description: "A token id, access key, configured or loopback; empty if unknown"}
         protocol: {type: string}
-        client: {type: string, description: The address of the caller or its proxy}
-        action: {type: string, description: The operation id or gRPC method}
-        target: {type: string}
+        client: {type: string, description: "The caller's address; for failed logins also an IPv6 network, or others"}
+        action: {type: string, description: "The operation id, or failedLogin"}
+        target: {type: string, description: "For failed logins: reason, attempts and last time"}
         outcome:
           type: [string, "null"]
           description: OK or an error code; null if the call has not ended or its node stopped

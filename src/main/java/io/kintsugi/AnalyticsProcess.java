@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.access.FailedLoginMonitor;
 import io.kintsugi.access.TokenRateLimiter;
 import io.kintsugi.analytics.AnalyticsControlVerticle;
 import io.kintsugi.analytics.AnalyticsWorkerVerticle;
@@ -15,9 +16,10 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.ClusterRouter;
-import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.rest.RestVerticle;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.web.HttpServerRegistry;
@@ -93,6 +95,7 @@ final class AnalyticsProcess {
         new JsonObject()
             .put("analyticsOnly", true)
             .put("hosts", JsonArray.of(config.listenHost()))
+            .put("trustedProxies", new JsonArray(config.trustedProxies()))
             .put("port", config.port())
             .put("rateLimits", JsonObject.of("control", perMinute, "worker", perMinute)));
     ClusterRouter.of(vertx).markReady().await();
@@ -103,7 +106,8 @@ final class AnalyticsProcess {
   }
 
   private static void serveAccess(Vertx vertx, AnalyticsOptions.Resolved config) {
-    var bus = new VertxMessageBus(vertx);
+    var env = VertxEnvironment.of(vertx, JsonObject.of("node", config.node()));
+    var bus = env.bus();
     var digest = Digests.sha256Hex(config.adminToken().reveal());
     bus.handle(
         AccessContract.FIND_TOKEN.local(),
@@ -128,6 +132,10 @@ final class AnalyticsProcess {
           }
           return Future.succeededFuture(new EmptyResponse());
         });
+    // Without a database, failed logins are only logged.
+    var failedLogins =
+        new FailedLoginMonitor(env, ProcessMeters.registry(vertx), _ -> Future.succeededFuture());
+    bus.handle(AccessContract.RECORD_FAILED_LOGIN.local(), failedLogins::record);
     bus.registered().await();
   }
 

@@ -32,6 +32,7 @@ import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.tracing.OtlpTracing;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -130,7 +131,9 @@ final class KintsugiNode {
         postgres.startWatchdog();
       }
 
-      var tracer = OtlpTracing.createTracerFactory(config.node(), BuildVersion.TEXT);
+      var tracer =
+          OtlpTracing.createTracerFactory(
+              config.node(), BuildVersion.TEXT, new TrustedProxies(config.trustedProxies(), false));
 
       var membership = new NodeMembership(config, BuildVersion.TEXT, database, cancelled);
       membership.checkDatabase();
@@ -397,6 +400,7 @@ final class KintsugiNode {
     json.put("node", config.node())
         .put("mode", config.mode().label())
         .put("processInstanceId", processInstanceId)
+        .put("trustedProxies", new JsonArray(config.trustedProxies()))
         .put("version", BuildVersion.TEXT);
     switch (entry.name()) {
       case "catalog" ->

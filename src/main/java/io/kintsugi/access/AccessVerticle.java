@@ -11,6 +11,7 @@ import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.sql.FeatureDatabase;
@@ -75,6 +76,8 @@ public final class AccessVerticle extends VerticleBase {
             credentials, index, issuer, initial, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
     var sessions = new BrowserSessionCodec(keys, env.clock());
+    var failedLogins =
+        new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
     var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
     return initial
         .load()
@@ -105,6 +108,7 @@ public final class AccessVerticle extends VerticleBase {
               AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
               request -> initial.create(request).eventually(index::refreshAllNodes));
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
+          bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
           bus.handle(
               RetentionContract.EXPIRE_AUDIT,

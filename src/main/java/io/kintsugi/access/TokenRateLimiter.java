@@ -28,6 +28,10 @@ public final class TokenRateLimiter {
   private final Cache<Key, Bucket> buckets;
 
   public TokenRateLimiter(InstantSource clock, LongSupplier nanos) {
+    this(clock, nanos, MAX_BUCKETS);
+  }
+
+  TokenRateLimiter(InstantSource clock, LongSupplier nanos, int maxBuckets) {
     this.clock = clock;
     timeMeter =
         new TimeMeter() {
@@ -43,7 +47,7 @@ public final class TokenRateLimiter {
         };
     buckets =
         Caffeine.newBuilder()
-            .maximumSize(MAX_BUCKETS)
+            .maximumSize(maxBuckets)
             .expireAfterAccess(WINDOW)
             .ticker(nanos::getAsLong)
             .executor(Runnable::run)

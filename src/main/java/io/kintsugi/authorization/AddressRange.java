@@ -6,11 +6,11 @@ import java.net.InetAddress;
 
 /// An IPv4 or IPv6 network in CIDR notation. A single address has a prefix of its full length.
 @Pure
-record AddressRange(BigInteger address, int addressBits, int prefixBits) {
+public record AddressRange(BigInteger address, int addressBits, int prefixBits) {
   private static final int IPV4_BITS = 32;
 
   /// Throws [IllegalArgumentException] if the text is invalid. Never resolves a host name.
-  static AddressRange parse(String text) {
+  public static AddressRange parse(String text) {
     int slash = text.indexOf('/');
     var bytes = InetAddress.ofLiteral(slash < 0 ? text : text.substring(0, slash)).getAddress();
     int addressBits = bytes.length * Byte.SIZE;
@@ -19,6 +19,12 @@ record AddressRange(BigInteger address, int addressBits, int prefixBits) {
       throw new IllegalArgumentException("The prefix length of " + text + " is out of range");
     }
     return new AddressRange(new BigInteger(1, bytes), addressBits, prefixBits);
+  }
+
+  public boolean contains(InetAddress candidate) {
+    var bytes = candidate.getAddress();
+    int bits = bytes.length * Byte.SIZE;
+    return contains(new AddressRange(new BigInteger(1, bytes), bits, bits));
   }
 
   boolean contains(AddressRange other) {

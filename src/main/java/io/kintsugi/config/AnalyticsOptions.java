@@ -37,6 +37,7 @@ public final class AnalyticsOptions {
       boolean worker,
       String node,
       String listenHost,
+      List<String> trustedProxies,
       int port,
       @Nullable TlsConfig tls,
       Path dataDir,
@@ -58,6 +59,11 @@ public final class AnalyticsOptions {
 
   @Option(names = "--listen", description = "HTTP address (KINTSUGI_LISTEN), default 127.0.0.1.")
   private @Nullable String listen;
+
+  @Option(
+      names = "--trusted-proxies",
+      description = "Addresses and CIDR ranges of reverse proxies (KINTSUGI_TRUSTED_PROXIES).")
+  private @Nullable String trustedProxies;
 
   @Option(names = "--tls-cert", description = "PEM certificate for HTTPS (KINTSUGI_TLS_CERT).")
   private @Nullable String tlsCert;
@@ -154,6 +160,7 @@ public final class AnalyticsOptions {
         worker,
         node,
         pick(listen, env, "KINTSUGI_LISTEN", "127.0.0.1"),
+        ListenerOptions.resolveTrustedProxies(trustedProxies, env, List.of()),
         httpPort,
         tls(pick(tlsCert, env, "KINTSUGI_TLS_CERT", ""), pick(tlsKey, env, "KINTSUGI_TLS_KEY", "")),
         dataDir.toAbsolutePath(),

@@ -15,6 +15,7 @@ public final class ConfigDiff {
       Map.ofEntries(
           entry("dataDir", "data"),
           entry("hosts", "server.hosts"),
+          entry("trustedProxies", "server.trusted_proxies"),
           entry("httpPort", "server.http_port"),
           entry("s3Port", "server.s3_port"),
           entry("grpcPort", "server.grpc_port"),

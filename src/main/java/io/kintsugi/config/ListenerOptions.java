@@ -3,6 +3,7 @@ package io.kintsugi.config;
 import static io.kintsugi.config.NodeOptions.resolveString;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.authorization.AddressRange;
 import io.kintsugi.web.DurationFormat;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -15,7 +16,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/// Options that apply to all client listeners: addresses, TLS and the drain at shutdown.
+/// Options that apply to all client listeners: addresses, proxies, TLS and the drain at shutdown.
 final class ListenerOptions {
   private static final Pattern HOST_NAME = Pattern.compile("(\\*\\.)?[\\w-]+(\\.[\\w-]+)*");
 
@@ -60,6 +61,40 @@ final class ListenerOptions {
       description =
           "Permits --tls off on addresses other than loopback (KINTSUGI_ALLOW_PLAIN_HTTP).")
   private boolean allowPlainHttp;
+
+  @Option(
+      names = "--trusted-proxies",
+      paramLabel = "RANGES",
+      description =
+          "Comma-separated addresses and CIDR ranges of proxies whose X-Forwarded-For and"
+              + " X-Forwarded-Proto are believed (KINTSUGI_TRUSTED_PROXIES).")
+  private @Nullable String trustedProxies;
+
+  List<String> resolveTrustedProxies(Map<String, String> env, TomlConfig file) {
+    var fromFile = file.server() == null ? null : file.server().trustedProxies();
+    return resolveTrustedProxies(trustedProxies, env, requireNonNullElse(fromFile, List.of()));
+  }
+
+  static List<String> resolveTrustedProxies(
+      @Nullable String flag, Map<String, String> env, List<String> fromFile) {
+    var ranges = resolveList(flag, env, "TRUSTED_PROXIES", fromFile);
+    var setting = "--trusted-proxies ([server] trusted_proxies)";
+    for (var range : ranges) {
+      try {
+        if (AddressRange.parse(range).prefixBits() == 0) {
+          throw new StartupException(
+              "%s must not include %s, which would let every client choose its address"
+                  .formatted(setting, range));
+        }
+      } catch (IllegalArgumentException e) {
+        throw new StartupException(
+            "%s must list IP addresses or ranges such as 10.0.0.0/24, not '%s'"
+                .formatted(setting, range),
+            e);
+      }
+    }
+    return ranges;
+  }
 
   List<String> resolveHosts(NodeMode mode, Map<String, String> env, TomlConfig file) {
     var fromFile = file.server() == null ? null : file.server().hosts();

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param dataDir root of the embedded database, default origins, cache and cluster key
 /// @param hosts listen addresses
+/// @param trustedProxies the addresses and CIDR ranges that may report a client's address
 /// @param httpPort REST port; 0 picks a free port
 /// @param s3Port S3 port; 0 picks a free port
 /// @param grpcPort gRPC port, or null if none is configured; 0 picks a free port
@@ -38,6 +39,7 @@ public record NodeConfig(
     String node,
     Path dataDir,
     List<String> hosts,
+    List<String> trustedProxies,
     int httpPort,
     int s3Port,
     @Nullable Integer grpcPort,
@@ -73,6 +75,7 @@ public record NodeConfig(
 
   public NodeConfig {
     hosts = List.copyOf(hosts);
+    trustedProxies = List.copyOf(trustedProxies);
     origins = List.copyOf(origins);
     unhealthyThresholds = Map.copyOf(unhealthyThresholds);
     logLevels = Map.copyOf(logLevels);
@@ -109,6 +112,7 @@ public record NodeConfig(
         node,
         dataDir,
         hosts,
+        trustedProxies,
         httpPort,
         s3Port,
         grpcPort,

@@ -146,6 +146,7 @@ public sealed class NodeOptions permits ServeOptions {
         nodeName,
         dataDir,
         hosts,
+        listeners.resolveTrustedProxies(env, file),
         resolveInt(
             "--http-port",
             httpPort,

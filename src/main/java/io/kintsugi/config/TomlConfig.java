@@ -49,7 +49,8 @@ record TomlConfig(
       @Nullable List<String> hosts,
       @JsonProperty("http_port") @Nullable Integer httpPort,
       @JsonProperty("s3_port") @Nullable Integer s3Port,
-      @JsonProperty("grpc_port") @Nullable Integer grpcPort) {}
+      @JsonProperty("grpc_port") @Nullable Integer grpcPort,
+      @JsonProperty("trusted_proxies") @Nullable List<String> trustedProxies) {}
 
   record Tls(
       @Nullable Boolean enabled,

@@ -13,17 +13,16 @@ import io.kintsugi.rest.RestAccessRule.PermissionRequired;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import io.vertx.core.net.SocketAddress;
 import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /// Authenticates and authorizes calls of API operations, over REST or gRPC, and audits the
 /// administrative changes among them.
@@ -31,7 +30,7 @@ public final class RestAccessControl {
   /// An authenticated call.
   ///
   /// @param target what the audit log names as changed, such as the request path
-  public record Caller(Principal principal, @Nullable SocketAddress address, String target) {}
+  public record Caller(Principal principal, RequestClient client, String target) {}
 
   /// The response fields that identify a change in the audit log. None of them holds a secret.
   private static final List<String> AUDITED_FIELDS =
@@ -57,7 +56,7 @@ public final class RestAccessControl {
       Iterable<ApiOperation> operations) {
     this.authenticator = authenticator;
     this.audit = audit;
-    bucketPolicies = new RestBucketPolicyCheck(env);
+    bucketPolicies = new RestBucketPolicyCheck(env, authenticator.proxies());
     operations.forEach(operation -> rules.put(operation.id(), RestAccessRule.of(operation)));
   }
 
@@ -91,10 +90,14 @@ public final class RestAccessControl {
     bucketPolicies.require(context, operation, request);
   }
 
-  private static Caller callerOf(RoutingContext context) {
+  RequestClient clientOf(RoutingContext context) {
+    return authenticator.proxies().clientOf(context.request());
+  }
+
+  private Caller callerOf(RoutingContext context) {
     return new Caller(
         requireNonNull(context.<Principal>get(RestRequest.PRINCIPAL_KEY)),
-        context.request().remoteAddress(),
+        clientOf(context),
         context.normalizedPath());
   }
 
@@ -133,7 +136,7 @@ public final class RestAccessControl {
     var target = new StringBuilder(caller.target());
     return audit.record(
         caller.principal(),
-        caller.address(),
+        caller.client(),
         operation.id(),
         target::toString,
         () ->

@@ -21,6 +21,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.auth.HttpConditionValues;
 import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
@@ -38,8 +39,10 @@ final class RestBucketPolicyCheck {
   private static final Set<String> LISTINGS = Set.of("listObjects", "listTreeFiles");
 
   private final RuntimeEnvironment env;
+  private final TrustedProxies proxies;
 
-  RestBucketPolicyCheck(RuntimeEnvironment env) {
+  RestBucketPolicyCheck(RuntimeEnvironment env, TrustedProxies proxies) {
+    this.proxies = proxies;
     this.env = env;
   }
 
@@ -90,7 +93,9 @@ final class RestBucketPolicyCheck {
   }
 
   private ConditionValues conditionValues(RestRequest request, boolean lists) {
-    var http = new HttpConditionValues(request.http(), env.clock().instant(), false);
+    var http =
+        new HttpConditionValues(
+            request.http(), proxies.clientOf(request.http()), env.clock().instant());
     return key ->
         switch (key) {
           case ConditionKeys.PREFIX -> optional(lists ? queryText(request, "prefix") : null);

@@ -112,11 +112,12 @@ final class RestRequestPipeline {
     long nanos = env.nanos() - startNanos;
     int status = context.response().getStatusCode();
     LOG.debug(
-        "Request completed: method={} path={} status={} micros={}",
+        "Request completed: method={} path={} status={} micros={} client={}",
         request.method(),
         TokenRedactor.redact(request.path()),
         status,
-        nanos / 1_000);
+        nanos / 1_000,
+        accessControl.clientOf(context).addressText());
   }
 
   /// Limits concurrent downloads of static files, which need no credential.
@@ -232,7 +233,7 @@ final class RestRequestPipeline {
   }
 
   /// Only server errors are logged.
-  private static ErrorResponse mapAndLogFailure(
+  private ErrorResponse mapAndLogFailure(
       RoutingContext context, Map<String, String> logContext, Throwable cause) {
     // Vert.x decodes the query lazily.
     if (cause instanceof HttpException http && http.getStatusCode() == BAD_REQUEST) {
@@ -246,6 +247,7 @@ final class RestRequestPipeline {
       }
       var failure = KintsugiException.from(cause);
       event
+          .addKeyValue("client", accessControl.clientOf(context).addressText())
           .addKeyValue("code", failure.code())
           .log(
               "request failed method={} path={} status={} error={}",

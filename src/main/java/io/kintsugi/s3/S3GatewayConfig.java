@@ -1,6 +1,7 @@
 package io.kintsugi.s3;
 
 import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.web.TrustedProxies;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
@@ -19,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
 /// @param domain the base domain for virtual-hosted-style requests, or null for path style only
 /// @param signatureV2 whether Signature Version 2 is accepted
-/// @param behindTlsProxy whether plain HTTP requests reached a proxy over TLS
 record S3GatewayConfig(
     List<String> hosts,
     int port,
@@ -34,7 +34,7 @@ record S3GatewayConfig(
     long keepAliveMillis,
     @Nullable String domain,
     boolean signatureV2,
-    boolean behindTlsProxy) {
+    TrustedProxies proxies) {
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
@@ -67,7 +67,7 @@ record S3GatewayConfig(
         json.getLong("keepAliveMillis", 10_000L),
         json.getString("domain"),
         json.getBoolean("signatureV2", true),
-        json.getBoolean("behindTlsProxy", false));
+        TrustedProxies.fromConfig(json));
   }
 
   /// Returns whether the secret is the publicly known development default.

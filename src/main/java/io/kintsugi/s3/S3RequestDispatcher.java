@@ -45,6 +45,7 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -91,12 +92,13 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       BucketDocumentCache documents) {
     this.env = env;
     this.config = config;
-    authenticator = new S3Authenticator(keys, env.clock(), config.region(), config.signatureV2());
+    authenticator =
+        new S3Authenticator(
+            keys, new FailedLoginThrottle(env), env.clock(), config.region(), config.signatureV2());
     this.documents = documents;
     metrics = new S3RequestMetrics(ProcessMeters.registry(vertx));
     federatedBuckets = new FederatedBucketCache(env);
-    accessControl =
-        new S3AccessControl(env, documents, federatedBuckets::contains, config.behindTlsProxy());
+    accessControl = new S3AccessControl(env, documents, federatedBuckets::contains);
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
     objectAclHandlers = new ObjectAclHandlers(env, new ShardedObjectSource(env));
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
@@ -140,7 +142,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     if (idleTracker == null) {
       return;
     }
-    var exchange = new S3Exchange(env, request, idleTracker, metrics);
+    var exchange =
+        new S3Exchange(env, request, config.proxies().clientOf(request), idleTracker, metrics);
     try {
       dispatch(exchange).onFailure(connections::onRequestFailed).onFailure(exchange::fail);
     } catch (RuntimeException e) {
@@ -174,7 +177,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private Future<Void> authenticateAndRoute(
       S3Exchange exchange, S3RequestHead head, @Nullable String hostBucket) {
     return authenticator
-        .authenticate(head, String.valueOf(exchange.request().path()), hostBucket)
+        .authenticate(
+            exchange.loginAttempt(), head, String.valueOf(exchange.request().path()), hostBucket)
         .compose(authenticated -> {
           var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
           return authorize(exchange, authenticated, operation)
@@ -199,16 +203,13 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     return bucket == null ? Future.succeededFuture(BucketDocuments.NONE) : documents.get(bucket);
   }
 
-  private boolean isConfidential(HttpServerRequest request) {
-    return config.behindTlsProxy() || request.isSSL() || LocalAccessPolicy.isLocal(request);
-  }
-
   @Override
   public Future<Void> route(S3RequestContext context, S3Operation operation) {
+    var client = context.exchange().client();
     RequestEncryption.validate(
         context.head(),
         operation,
-        isConfidential(context.exchange().request()),
+        client.secure() || client.isLoopback(),
         federatedBuckets::contains);
     if (!hasBody(operation)) {
       context.exchange().request().resume();

@@ -6,7 +6,6 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.net.HostAndPort;
-import io.vertx.core.net.SocketAddress;
 import java.net.InetAddress;
 import java.util.Locale;
 import java.util.Set;
@@ -19,11 +18,9 @@ public final class LocalAccessPolicy {
 
   private LocalAccessPolicy() {}
 
-  public static boolean isLocal(HttpServerRequest request) {
-    return isLocal(request.remoteAddress());
-  }
-
-  public static boolean isLocal(@Nullable SocketAddress address) {
+  /// Ignores forwarding headers, with which a page could otherwise evade the check of its Host.
+  private static boolean isLocal(HttpServerRequest request) {
+    var address = request.remoteAddress();
     return address != null && address.isInetSocket() && isLoopback(address.hostAddress());
   }
 

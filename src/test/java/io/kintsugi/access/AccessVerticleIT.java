@@ -17,6 +17,7 @@ import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.FailedLogin;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
@@ -27,8 +28,10 @@ import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.S3Key;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
@@ -253,12 +256,40 @@ class AccessVerticleIT {
       client.request(AccessContract.RECORD_AUDIT_ENTRY, entry);
     }
 
-    var page = listAudit(new ListAuditEntries(null, null, null, 2));
+    var page = listAudit(new ListAuditEntries(null, null, null, null, 2));
     assertThat(page.entries()).containsExactly(third, second);
-    assertThat(listAudit(new ListAuditEntries(null, null, page.nextCursor(), 2)))
+    assertThat(listAudit(new ListAuditEntries(null, null, null, page.nextCursor(), 2)))
         .isEqualTo(new AuditPage(List.of(first), null));
-    assertThat(listAudit(new ListAuditEntries("ann", second.time(), null, 10)).entries())
+    assertThat(listAudit(new ListAuditEntries(null, "ann", second.time(), null, 10)).entries())
         .containsExactly(third);
+  }
+
+  @Test
+  void failedLoginsDisplaceOnlyOlderFailedLogins() throws SQLException {
+    var change = auditEntry(1, "ann", "OK");
+    client.request(AccessContract.RECORD_AUDIT_ENTRY, change);
+    query(
+        database,
+        """
+        INSERT INTO access.audit_entry
+          (id, time, node, user_name, credential_id, protocol, client, action, target)
+        SELECT n, now(), 'n', '', '', 's3', 'old', 'failedLogin', '' FROM generate_series(1, %s) n
+        """
+            .formatted(AuditRepository.MAX_FAILED_LOGIN_ENTRIES));
+
+    client.request(
+        AccessContract.RECORD_FAILED_LOGIN,
+        new FailedLogin("n", "s3", "new", LoginFailure.UNKNOWN, "", ""));
+
+    await()
+        .until(() ->
+            query(database, "SELECT count(*) FROM access.audit_entry WHERE id = '1'").equals("0"));
+    assertThat(
+            listAudit(new ListAuditEntries(AuditKind.FAILED_LOGINS, null, null, null, 2)).entries())
+        .extracting(AuditEntry::client)
+        .containsExactly("new", "old");
+    assertThat(listAudit(new ListAuditEntries(AuditKind.CHANGES, null, null, null, 2)).entries())
+        .containsExactly(change);
   }
 
   private static AuditEntry auditEntry(int number, String user, @Nullable String outcome) {

@@ -40,6 +40,19 @@ class NodeOptionsTest {
   }
 
   @Test
+  void resolvesTrustedProxies() throws IOException {
+    var toml = "[server]\ntrusted_proxies = [\"10.0.0.0/24\", \"::1\"]\n";
+    assertThat(resolve(env("")).trustedProxies()).isEmpty();
+    assertThat(resolve(env(toml)).trustedProxies()).containsExactly("10.0.0.0/24", "::1");
+    assertThat(resolve(env(toml, "KINTSUGI_TRUSTED_PROXIES", "10.1.1.1")).trustedProxies())
+        .containsExactly("10.1.1.1");
+    for (var range : List.of("proxy.example", "10.0.0.0/33", "10.0.0.0/")) {
+      assertRejected(env("", "KINTSUGI_TRUSTED_PROXIES", range), List.of(), "must list IP");
+    }
+    assertRejected(env("", "KINTSUGI_TRUSTED_PROXIES", "0.0.0.0/0"), List.of(), "every client");
+  }
+
+  @Test
   void resolvesS3DomainAndSignatureV2() throws IOException {
     assertThat(resolve(env("")).s3Protocol()).isEqualTo(new S3ProtocolConfig(null, true, false));
     assertThat(resolve(Map.of("KINTSUGI_S3_BEHIND_TLS_PROXY", "on")).s3Protocol().behindTlsProxy())

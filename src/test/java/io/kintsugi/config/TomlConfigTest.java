@@ -70,7 +70,8 @@ class TomlConfigTest {
     var file = read(toml);
     assertThat(file.node()).isEqualTo("n1");
     assertThat(file.data()).isEqualTo("/srv/k");
-    assertThat(file.server()).isEqualTo(new TomlConfig.Server(List.of("127.0.0.1"), 1, 2, null));
+    assertThat(file.server())
+        .isEqualTo(new TomlConfig.Server(List.of("127.0.0.1"), 1, 2, null, null));
     assertThat(file.s3()).isEqualTo(new TomlConfig.S3("a", "/run/secret", null, null, null));
     assertThat(file.postgres()).isEqualTo(new TomlConfig.Postgres("/run/uri"));
     assertThat(file.log()).isEqualTo(new TomlConfig.Log("json", Map.of("scan", "debug")));

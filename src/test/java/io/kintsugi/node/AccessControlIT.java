@@ -13,10 +13,13 @@ import io.kintsugi.cli.CliResult;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.rest.OpenApiValidator;
 import io.kintsugi.rest.RestTestClient;
+import io.kintsugi.rest.grpc.GrpcTestClient;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.sql.TestPostgres;
+import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import io.vertx.grpc.common.GrpcStatus;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -62,6 +66,8 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 @Tag("smoke")
 class AccessControlIT {
   private static final byte[] CONTENT = "content".getBytes(UTF_8);
+  private static final String LOOPBACK = "127.0.0.1";
+  private static final String FORWARDED_FOR = "X-Forwarded-For";
   private static final List<String> PERMISSIONS =
       List.of("monitoring:read", "monitoring:write", "metrics:write");
 
@@ -97,12 +103,18 @@ class AccessControlIT {
   private OpenApiValidator openApi;
   private String adminToken;
   private Key adminKey;
+  private String forwardedFor = LOOPBACK;
 
   @BeforeAll
   void start(@TempDir Path temp) throws Exception {
     node =
         RunningNode.start(
-            temp.resolve("data"), "serve", "--listen=127.0.0.1", "--tls=off", "--origins=3");
+            temp.resolve("data"),
+            "serve",
+            "--listen=127.0.0.1",
+            "--tls=off",
+            "--origins=3",
+            "--trusted-proxies=127.0.0.1");
     rest = new RestTestClient(URI.create(node.httpUrl()).getPort());
     openApi = new OpenApiValidator(rest.get("/openapi.json").json());
     adminToken = printed("KINTSUGI_TOKEN");
@@ -146,6 +158,7 @@ class AccessControlIT {
     var invalid =
         Arrays.asList(null, "guessed", expired.getString("token"), revoked.getString("token"));
 
+    int operationCount = 0;
     var lacking = new HashMap<String, String>();
     for (var operation : openApi.operations()) {
       var method = operation.substring(0, operation.indexOf(' '));
@@ -157,9 +170,12 @@ class AccessControlIT {
         assertThat(status(method, path, null)).as(operation).isEqualTo(expected);
         continue;
       }
+      // One client would be throttled after all these failures.
+      forwardedFor = "10.1.0." + operationCount++ / 10;
       for (var token : invalid) {
         assertThat(status(method, path, token)).as(operation).isEqualTo(401);
       }
+      forwardedFor = LOOPBACK;
       var required = openApi.operation(method, template).getString("x-permission");
       var token = lacking.computeIfAbsent(required, this::createTokenWithEverythingExcept);
       assertThat(status(method, path, token)).as(operation).isEqualTo(403);
@@ -615,7 +631,7 @@ class AccessControlIT {
                   p.signatureDuration(Duration.ofMinutes(5))
                       .getObjectRequest(r -> r.bucket(bucket).key("file")))
               .url();
-      var response = http.get(url.getFile());
+      var response = http.call("GET", url.getFile(), null, FORWARDED_FOR, forwardedFor);
       errorBodies.add(response.response().body());
       return response;
     }
@@ -668,6 +684,83 @@ class AccessControlIT {
 
     admin("DELETE", "/api/v1/users/ann", null);
     assertThat(status("GET", "/api/v1/users", ann)).isEqualTo(401);
+  }
+
+  /// Runs first, because an hour has only a few audit entries that name their client.
+  @Test
+  @Order(1)
+  void failedLoginsAreThrottledAndAuditedWithoutLockingOutTheirAddress() {
+    var guess = "guessed-secret";
+    secrets.add(guess);
+    var key = createKey("mine=read");
+    var token = createToken(new JsonObject()).getString("token");
+    var vertx = Vertx.vertx();
+    try (var s3 = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      // All addresses of an IPv6 network and all ports share one limit.
+      for (int i = 0; i < 59; i++) {
+        var url = "/mine/file?Expires=1&Signature=x&AWSAccessKeyId=" + guess;
+        assertThat(s3.call("GET", url, null, FORWARDED_FOR, "2001:db8::" + i).status())
+            .isEqualTo(403);
+      }
+      forwardedFor = "2001:db8::ffff";
+      assertThat(status("GET", "/api/v1/users", guess)).isEqualTo(401);
+      var throttled = call("GET", "/eventbus/info", null, guess);
+      assertThat(throttled.status()).isEqualTo(429);
+      assertThat(throttled.header("Retry-After")).isNotNull();
+      assertThat(status("GET", "/api/v1/users", token)).isEqualTo(200);
+      assertThat(presignedGet(key, "mine").status()).isEqualTo(200);
+      assertThat(presignedGet(new Key(key.accessKey(), guess), "mine").status()).isEqualTo(403);
+
+      var ports = admin("GET", "/admin/verticles", null).getJsonObject("ports");
+      var grpc = new GrpcTestClient(vertx, ports.getInteger("grpc"));
+      var headers = Map.of("authorization", "Bearer " + guess, "x-forwarded-for", forwardedFor);
+      assertThat(grpc.call("ListScans", "{}", headers).status())
+          .isEqualTo(GrpcStatus.RESOURCE_EXHAUSTED);
+    } finally {
+      forwardedFor = LOOPBACK;
+      vertx.close().await();
+    }
+    assertThat(status("GET", "/api/v1/users", guess)).isEqualTo(401);
+
+    await()
+        .untilAsserted(() ->
+            assertThat(cli("audit", "list", "--kind=failed-logins"))
+                .containsPattern(
+                    "2001:db8::/64 +failedLogin +AUTH_ERROR +reason=unknown attempts=59 ")
+                .containsPattern(key.accessKey() + " +2001:db8::/64 .*wrong-signature attempts=1 ")
+                .doesNotContain(guess)
+                .hasLineCount(6));
+    assertThat(cli("audit", "list", "--kind=changes")).doesNotContain("failedLogin");
+    assertThat(status("GET", "/api/v1/audit?kind=other", adminToken)).isEqualTo(400);
+    assertThat(call("GET", "/metrics", null, adminToken).response().body())
+        .contains("kintsugi_failed_logins_total{protocol=\"s3\",reason=\"unknown\"} 59");
+    assertThat(node.outputLines()).filteredOn(line -> line.contains("Login failed")).hasSize(6);
+  }
+
+  @Test
+  void policiesAndTheAuditLogSeeTheClientOfATrustedProxy() {
+    var condition =
+        JsonObject.of(
+            "IpAddress", JsonObject.of("aws:SourceIp", "192.0.2.0/24"),
+            "Bool", JsonObject.of("aws:SecureTransport", "true"));
+    var policy = new JsonObject(allowEveryone("s3:GetObject", "arn:aws:s3:::mine/file"));
+    policy.getJsonObject("Statement").put("Condition", condition);
+    try (var store = s3(adminKey);
+        var s3 = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      store.client().putBucketPolicy(r -> r.bucket("mine").policy(policy.encode()));
+      BiFunction<String, String, Integer> get =
+          (hops, scheme) ->
+              s3.call("GET", "/mine/file", null, FORWARDED_FOR, hops, "X-Forwarded-Proto", scheme)
+                  .status();
+      assertThat(get.apply("192.0.2.7", "https")).isEqualTo(200);
+      assertThat(get.apply("192.0.2.7", "http")).isEqualTo(403);
+      assertThat(get.apply("192.0.2.7, 198.51.100.1", "https")).isEqualTo(403);
+      store.client().deleteBucketPolicy(r -> r.bucket("mine"));
+    }
+    forwardedFor = "192.0.2.7";
+    createToken(new JsonObject());
+    forwardedFor = LOOPBACK;
+    assertThat(cli("audit", "list", "--kind=changes", "--limit=1")).contains("192.0.2.7");
   }
 
   @Test
@@ -814,7 +907,14 @@ class AccessControlIT {
     var response =
         token == null
             ? rest.call(method, path, body)
-            : rest.call(method, path, body, "Authorization", "Bearer " + token);
+            : rest.call(
+                method,
+                path,
+                body,
+                "Authorization",
+                "Bearer " + token,
+                FORWARDED_FOR,
+                forwardedFor);
     if (response.status() >= 400) {
       errorBodies.add(response.response().body());
     }

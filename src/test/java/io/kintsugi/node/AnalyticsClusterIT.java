@@ -159,6 +159,7 @@ class AnalyticsClusterIT {
     assertThat(call(control, "GET", "/metrics").response().body())
         .contains(
             "node_up{worker=\"3\"} 1",
+            "\nkintsugi_failed_logins_total{",
             "\nvertx_eventbus_bytes_written_count ",
             "\nvertx_http_server_requests_total{",
             "\njvm_threads_live_threads ");

@@ -148,6 +148,7 @@ class GrpcAndTracingIT {
     assertThat(exports.toString())
         .contains(
             "/photos/a.jpg",
+            "client.address",
             s3Response.headers().firstValue("x-amz-request-id").orElseThrow(),
             "node-1")
         .doesNotContain(signature, "X-Amz-", NodeS3Client.SECRET_KEY);

@@ -92,6 +92,14 @@ class RestAccessControlTest extends RestFixture {
   }
 
   @Test
+  void clientOfAProxyOnLoopbackIsNotTheAdministrator() {
+    for (var header : List.of("X-Forwarded-For", "Forwarded", "X-Real-IP")) {
+      var response = client.call("GET", "/admin/scan", null, header, "127.0.0.1");
+      assertThat(response.status()).as(header).isEqualTo(401);
+    }
+  }
+
+  @Test
   void onlyTheHolderOfAnExpiredTokenLearnsItsExpiry() {
     var expires = Instant.parse("2024-01-20T00:00:00.123Z");
     tokens.put(

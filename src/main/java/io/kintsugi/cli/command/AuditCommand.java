@@ -8,18 +8,20 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/// `kintsugi audit`: lists administrative changes.
+/// `kintsugi audit`: lists administrative changes and failed logins.
 @Command(name = "audit", mixinStandardHelpOptions = true, description = "Shows the audit log.")
 public final class AuditCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
-    return list(null, null, null, null);
+    return list(null, null, null, null, null);
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Lists administrative changes, newest first (the default).")
+      description = "Lists administrative changes and failed logins, newest first (the default).")
   int list(
+      @Option(names = "--kind", paramLabel = "KIND", description = "changes or failed-logins.")
+          @Nullable String kind,
       @Option(names = "--user", paramLabel = "NAME", description = "Only this user's calls.")
           @Nullable String user,
       @Option(names = "--period", paramLabel = "DURATION", description = "Such as 24h.")
@@ -30,6 +32,7 @@ public final class AuditCommand extends Subcommand implements Callable<Integer> 
           @Nullable Long after) {
     var query =
         new QueryString()
+            .add("kind", kind)
             .add("user", user)
             .add("period", period)
             .add("limit", limit)

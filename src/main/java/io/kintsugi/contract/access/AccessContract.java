@@ -104,6 +104,15 @@ public final class AccessContract {
           EmptyResponse.class,
           AUDIT_TIMEOUT_MILLIS);
 
+  /// Counts and audits a failed login. Fails with RATE_LIMIT_EXCEEDED, like [#COUNT_TOKEN_REQUEST],
+  /// if the client has had too many. Does not wait for the database.
+  public static final RpcMethod<FailedLogin, EmptyResponse> RECORD_FAILED_LOGIN =
+      new RpcMethod<>(
+          "access.call.record-failed-login.v1",
+          FailedLogin.class,
+          EmptyResponse.class,
+          AUDIT_TIMEOUT_MILLIS);
+
   public static final RpcMethod<ListAuditEntries, AuditPage> LIST_AUDIT_ENTRIES =
       new RpcMethod<>("access.call.list-audit-entries.v1", ListAuditEntries.class, AuditPage.class);
 
@@ -248,9 +257,10 @@ public final class AccessContract {
     }
   }
 
-  /// One administrative call. Request and response bodies are not recorded.
+  /// One administrative call, or a series of failed logins. Request and response bodies are not
+  /// recorded.
   ///
-  /// @param protocol `rest` or `grpc`
+  /// @param protocol `rest`, `grpc` or `s3`
   /// @param client the caller's network address
   /// @param action the name of the operation
   /// @param outcome `OK` or an error code; null while the call runs or if the node stopped in it
@@ -266,12 +276,30 @@ public final class AccessContract {
       String target,
       @Nullable String outcome) {}
 
+  /// A request whose credential was not accepted. It holds no text that the client chose.
+  ///
+  /// @param protocol `s3`, `rest` or `grpc`
+  /// @param client the client's IPv4 address or IPv6 network
+  /// @param user empty, like `credentialId`, unless the client named an existing access key
+  public record FailedLogin(
+      String node,
+      String protocol,
+      String client,
+      LoginFailure reason,
+      String user,
+      String credentialId) {}
+
   /// Lists entries, newest first.
   ///
+  /// @param kind null for all entries
   /// @param cursor the `nextCursor` of the previous page
   /// @param limit 1 to 1000
   public record ListAuditEntries(
-      @Nullable String user, @Nullable Instant since, @Nullable Long cursor, int limit) {}
+      @Nullable AuditKind kind,
+      @Nullable String user,
+      @Nullable Instant since,
+      @Nullable Long cursor,
+      int limit) {}
 
   /// A page of the audit log. The cursor is null on the last page.
   public record AuditPage(List<AuditEntry> entries, @Nullable Long nextCursor) {

@@ -25,13 +25,12 @@ import io.kintsugi.rest.resource.SystemResource;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.Promise;
-import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.grpc.common.GrpcMessageDecoder;
@@ -181,20 +180,21 @@ final class GrpcCallDispatcher {
         .map(GrpcCallDispatcher::toJson);
   }
 
-  private static RestAccessControl.Caller callerOf(
+  private RestAccessControl.Caller callerOf(
       GrpcServerRequest<?, ?> call, Principal principal, String target) {
     return new RestAccessControl.Caller(
-        principal,
-        call.connection().remoteAddress(),
-        (call.fullMethodName() + " " + target).strip());
+        principal, clientOf(call), (call.fullMethodName() + " " + target).strip());
   }
 
-  /// A request with an Origin header comes from a web page, which does not count as local.
   private Future<Principal> authenticate(GrpcServerRequest<?, ?> call) {
-    boolean local =
-        LocalAccessPolicy.isLocal(call.connection().remoteAddress())
-            && !call.headers().contains(HttpHeaders.ORIGIN);
-    return authenticator.authenticate(call.headers().get(HttpHeaders.AUTHORIZATION), local);
+    return authenticator.authenticateCall(clientOf(call), call.headers());
+  }
+
+  private RequestClient clientOf(GrpcServerRequest<?, ?> call) {
+    var connection = call.connection();
+    return authenticator
+        .proxies()
+        .clientOf(connection.remoteAddress(), connection.isSsl(), call.headers());
   }
 
   /// Checks the token before each update, so that a revocation ends the stream.
@@ -246,7 +246,7 @@ final class GrpcCallDispatcher {
     };
   }
 
-  private static void fail(GrpcServerRequest<?, ?> call, String requestId, Throwable cause) {
+  private void fail(GrpcServerRequest<?, ?> call, String requestId, Throwable cause) {
     if (call.response().isCancelled()) {
       return;
     }
@@ -254,7 +254,8 @@ final class GrpcCallDispatcher {
     if (error.status() >= SERVER_ERROR) {
       var event = error.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
       event.log(
-          "gRPC call failed method={} code={} error={}",
+          "gRPC call failed client={} method={} code={} error={}",
+          clientOf(call).addressText(),
           call.fullMethodName(),
           error.code(),
           KintsugiException.from(cause).text());

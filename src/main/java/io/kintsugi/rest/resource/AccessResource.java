@@ -14,6 +14,7 @@ import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
@@ -135,7 +136,9 @@ public final class AccessResource {
     var filter =
         request.query(query -> {
           var period = query.durationMillis("period");
+          var kind = query.text("kind");
           return new ListAuditEntries(
+              kind == null ? null : LabeledEnum.find(AuditKind.class, kind).orElse(null),
               query.text("user"),
               period == null
                   ? null

@@ -1,21 +1,33 @@
 package io.kintsugi.s3.auth;
 
+import io.kintsugi.contract.access.LoginFailure;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.web.auth.FailedLoginThrottle;
+import io.kintsugi.web.auth.FailedLoginThrottle.Attempt;
 import io.vertx.core.Future;
 import java.time.InstantSource;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Determines the caller of a request from its Signature Version 4 or 2.
 public final class S3Authenticator {
   private final S3KeyResolver keys;
+  private final FailedLoginThrottle throttle;
   private final InstantSource clock;
   private final String region;
   private final boolean acceptsSignatureV2;
 
   public S3Authenticator(
-      S3KeyResolver keys, InstantSource clock, String region, boolean acceptsSignatureV2) {
+      S3KeyResolver keys,
+      FailedLoginThrottle throttle,
+      InstantSource clock,
+      String region,
+      boolean acceptsSignatureV2) {
     this.keys = keys;
+    this.throttle = throttle;
     this.clock = clock;
     this.region = region;
     this.acceptsSignatureV2 = acceptsSignatureV2;
@@ -26,19 +38,23 @@ public final class S3Authenticator {
   /// @param rawPath the path as the client encoded it
   /// @param hostBucket the bucket of a virtual-hosted-style request, or null for path style
   public Future<AuthenticatedRequest> authenticate(
-      S3RequestHead head, String rawPath, @Nullable String hostBucket) {
+      Attempt attempt, S3RequestHead head, String rawPath, @Nullable String hostBucket) {
     if (!isSigned(head)) {
       return Future.succeededFuture(AuthenticatedRequest.anonymous(head));
     }
     if (SigV2Signature.isUsedBy(head)) {
       requireSignatureV2();
       var signature = SigV2Signature.parse(head, rawPath, hostBucket);
-      return keys.resolve(signature.accessKey())
-          .map(credentials -> signature.authenticate(credentials, clock.instant()));
+      return verify(
+          attempt,
+          signature.accessKey(),
+          credentials -> signature.authenticate(credentials, clock.instant()));
     }
     var signature = SigV4Signature.parse(head);
-    return keys.resolve(signature.accessKey())
-        .map(credentials ->
+    return verify(
+        attempt,
+        signature.accessKey(),
+        credentials ->
             AuthenticatedRequest.authenticate(
                 head, signature, credentials, region, clock.instant()));
   }
@@ -48,7 +64,7 @@ public final class S3Authenticator {
   /// @param fields the form's values by lower-case name
   /// @param head the PutObject request that the form stands for
   public Future<AuthenticatedRequest> authenticateForm(
-      Map<String, String> fields, S3RequestHead head) {
+      Attempt attempt, Map<String, String> fields, S3RequestHead head) {
     var signature = FormSignature.parse(fields, region);
     if (signature == null) {
       return Future.succeededFuture(AuthenticatedRequest.anonymous(head));
@@ -56,8 +72,10 @@ public final class S3Authenticator {
     if (signature.date() == null) {
       requireSignatureV2();
     }
-    return keys.resolve(signature.accessKey())
-        .map(credentials -> {
+    return verify(
+        attempt,
+        signature.accessKey(),
+        credentials -> {
           signature.verify(credentials, region);
           return new AuthenticatedRequest(
               credentials.principalAt(clock.instant()),
@@ -65,6 +83,34 @@ public final class S3Authenticator {
               new PayloadSigningMode.Unsigned(),
               null);
         });
+  }
+
+  private Future<AuthenticatedRequest> verify(
+      Attempt attempt, String accessKey, Function<S3Credentials, AuthenticatedRequest> check) {
+    var resolved = keys.resolve(accessKey);
+    return resolved
+        .map(check)
+        .recover(cause -> {
+          var reason = loginFailureOf(cause);
+          if (reason == null) {
+            return Future.failedFuture(cause);
+          }
+          var claimed = resolved.succeeded() ? resolved.result().owner() : Principal.ANONYMOUS;
+          // A throttled client gets the same error, because SDKs would retry SlowDown.
+          return throttle
+              .onFailure(attempt, reason, claimed)
+              .transform(_ -> Future.failedFuture(cause));
+        });
+  }
+
+  /// Returns null for errors that say nothing about the secret, such as a wrong region or clock.
+  private static @Nullable LoginFailure loginFailureOf(Throwable cause) {
+    return switch (S3GatewayException.from(cause).code()) {
+      case INVALID_ACCESS_KEY_ID -> LoginFailure.UNKNOWN;
+      case SIGNATURE_DOES_NOT_MATCH -> LoginFailure.WRONG_SIGNATURE;
+      case ACCESS_DENIED -> LoginFailure.REFUSED;
+      default -> null;
+    };
   }
 
   /// An incomplete signature also counts, so that it is reported instead of being ignored.

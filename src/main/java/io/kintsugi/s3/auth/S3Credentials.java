@@ -43,6 +43,11 @@ public final class S3Credentials {
     return principal.credentialId();
   }
 
+  /// Returns the owner even if the key has expired, for the audit log.
+  Principal owner() {
+    return principal;
+  }
+
   /// Returns the owner of the key. Throws AccessDenied if the key has expired.
   Principal principalAt(Instant now) {
     if (principal.hasExpiredAt(now)) {

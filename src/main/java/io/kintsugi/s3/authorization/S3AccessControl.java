@@ -46,17 +46,12 @@ public final class S3AccessControl {
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;
   private final Predicate<String> isTree;
-  private final boolean behindTlsProxy;
 
   public S3AccessControl(
-      RuntimeEnvironment env,
-      BucketDocumentCache documents,
-      Predicate<String> isTree,
-      boolean behindTlsProxy) {
+      RuntimeEnvironment env, BucketDocumentCache documents, Predicate<String> isTree) {
     this.env = env;
     this.documents = documents;
     this.isTree = isTree;
-    this.behindTlsProxy = behindTlsProxy;
   }
 
   /// Attaches a [RequestAccess] to the exchange. Throws or fails with AccessDenied unless the
@@ -66,7 +61,7 @@ public final class S3AccessControl {
     var rules = rulesOf(context.documents(), operation.bucket(), principal);
     var http =
         new HttpConditionValues(
-            context.exchange().request(), env.clock().instant(), behindTlsProxy);
+            context.exchange().request(), context.exchange().client(), env.clock().instant());
     var access = new RequestAccess(principal, context.head(), operation, http, rules);
     context.exchange().setAccess(access);
     var required = S3Authorizer.requiredAccess(operation);

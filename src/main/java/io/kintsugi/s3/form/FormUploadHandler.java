@@ -74,7 +74,7 @@ public final class FormUploadHandler {
   private Future<Upload> authorize(
       S3Exchange exchange, UploadForm form, S3RequestHead head, @Nullable String hostBucket) {
     return authenticator
-        .authenticateForm(form.fields(), head)
+        .authenticateForm(exchange.loginAttempt(), form.fields(), head)
         .compose(authenticated -> {
           var put = S3OperationParser.parse(head, hostBucket);
           var size = checkPolicy(form, requireNonNull(put.bucket()));

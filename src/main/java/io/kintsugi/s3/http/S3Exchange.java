@@ -11,6 +11,9 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.RequestClient;
+import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ChannelAccess;
 import io.kintsugi.web.connection.ConnectionIdleTracker;
 import io.vertx.core.Future;
@@ -46,6 +49,7 @@ public final class S3Exchange {
 
   private final RuntimeEnvironment env;
   private final HttpServerRequest request;
+  private final RequestClient client;
   private final ConnectionIdleTracker idleTracker;
   private final S3RequestMetrics metrics;
   private final String id;
@@ -67,10 +71,12 @@ public final class S3Exchange {
   public S3Exchange(
       RuntimeEnvironment env,
       HttpServerRequest request,
+      RequestClient client,
       ConnectionIdleTracker idleTracker,
       S3RequestMetrics metrics) {
     this.env = env;
     this.request = request;
+    this.client = client;
     this.idleTracker = idleTracker;
     this.metrics = metrics;
     body = request;
@@ -94,6 +100,14 @@ public final class S3Exchange {
 
   public HttpServerRequest request() {
     return request;
+  }
+
+  public RequestClient client() {
+    return client;
+  }
+
+  public FailedLoginThrottle.Attempt loginAttempt() {
+    return new FailedLoginThrottle.Attempt("s3", client, UploadLimiter.bufferedBytes(request));
   }
 
   public HttpServerResponse response() {
@@ -291,6 +305,7 @@ public final class S3Exchange {
     boolean unexpected = error.code() == S3ErrorCode.INTERNAL_ERROR;
     var event = unexpected ? LOG.atError().setCause(cause) : LOG.atWarn();
     event
+        .addKeyValue("client", client.addressText())
         .addKeyValue("bucket", operation == null ? null : operation.bucket())
         .addKeyValue("object", operation == null ? null : operation.key())
         .addKeyValue("code", fromGateway ? error.code().wireName() : failure.code())

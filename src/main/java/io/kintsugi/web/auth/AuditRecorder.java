@@ -5,8 +5,8 @@ import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.web.RequestClient;
 import io.vertx.core.Future;
-import io.vertx.core.net.SocketAddress;
 import java.time.Instant;
 import java.util.UUID;
 import java.util.function.Supplier;
@@ -43,11 +43,11 @@ public final class AuditRecorder {
   ///   change, so it can include the id of a new resource.
   public <T> Future<T> record(
       Principal principal,
-      @Nullable SocketAddress client,
+      RequestClient client,
       String action,
       Supplier<String> target,
       Supplier<Future<T>> change) {
-    var address = client == null || client.hostAddress() == null ? "" : client.hostAddress();
+    var address = client.addressText();
     var call =
         new Call(UUID.randomUUID().toString(), env.clock().instant(), principal, address, action);
     return store(toEntry(call, target.get(), null))

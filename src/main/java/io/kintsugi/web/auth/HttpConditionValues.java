@@ -4,23 +4,20 @@ import static io.kintsugi.authorization.ConditionValues.optional;
 
 import io.kintsugi.authorization.ConditionKeys;
 import io.kintsugi.authorization.ConditionValues;
+import io.kintsugi.web.RequestClient;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Instant;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
-/// The condition values that every HTTP request has, in any protocol. The source address is that of
-/// the connection, because a client can forge `X-Forwarded-For`.
-///
-/// @param behindTlsProxy whether the operator has declared that all clients use TLS up to a proxy
-public record HttpConditionValues(HttpServerRequest request, Instant now, boolean behindTlsProxy)
+/// The condition values that every HTTP request has, in any protocol.
+public record HttpConditionValues(HttpServerRequest request, RequestClient client, Instant now)
     implements ConditionValues {
   @Override
   public List<String> get(String key) {
     return switch (key) {
-      case ConditionKeys.SOURCE_IP -> optional(sourceAddress());
-      case ConditionKeys.SECURE_TRANSPORT ->
-          List.of(Boolean.toString(behindTlsProxy || request.isSSL()));
+      case ConditionKeys.SOURCE_IP ->
+          optional(client.address() == null ? null : client.addressText());
+      case ConditionKeys.SECURE_TRANSPORT -> List.of(Boolean.toString(client.secure()));
       case ConditionKeys.TLS_VERSION ->
           optional(request.isSSL() ? request.sslSession().getProtocol().replace("TLSv", "") : null);
       case ConditionKeys.REFERER -> optional(request.getHeader("Referer"));
@@ -29,12 +26,5 @@ public record HttpConditionValues(HttpServerRequest request, Instant now, boolea
       case ConditionKeys.EPOCH_TIME -> List.of(Long.toString(now.getEpochSecond()));
       default -> List.of();
     };
-  }
-
-  /// Omits the zone of an IPv6 address.
-  private @Nullable String sourceAddress() {
-    var address = request.remoteAddress();
-    var text = address == null ? null : address.hostAddress();
-    return text == null ? null : text.split("%", 2)[0];
   }
 }

@@ -9,13 +9,19 @@ import io.kintsugi.contract.access.AccessContract.BrowserSession;
 import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
 import io.kintsugi.contract.access.AccessContract.FindBrowserSession;
 import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.RequestClient;
+import io.kintsugi.web.TrustedProxies;
+import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.auth.FailedLoginThrottle.Attempt;
 import io.vertx.core.Future;
+import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
@@ -27,9 +33,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Authenticates bearer tokens and applies their rate limits, for REST, gRPC and the dashboard.
 ///
-/// In development mode a loopback caller without a token is the administrator. A token that is
-/// presented is always verified. A long-lived connection must authenticate again periodically to
-/// notice a revocation. Each verticle instance creates its own authenticator.
+/// In development mode a loopback caller without a token or proxy is the administrator. A token
+/// that is presented is always verified. A long-lived connection must authenticate again
+/// periodically to notice a revocation. Each verticle instance creates its own authenticator.
 public final class TokenAuthenticator {
   private static final String SCHEME = "Bearer ";
   private static final String TOKEN_STATUS = "token_status";
@@ -37,6 +43,8 @@ public final class TokenAuthenticator {
 
   private final RuntimeEnvironment env;
   private final boolean trustsLoopback;
+  private final TrustedProxies proxies;
+  private final FailedLoginThrottle throttle;
   private final CredentialCache<Principal> tokens;
   private final CredentialCache<Principal> sessions;
   private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
@@ -48,6 +56,8 @@ public final class TokenAuthenticator {
   public TokenAuthenticator(RuntimeEnvironment env, JsonObject config) {
     this.env = env;
     trustsLoopback = "dev".equals(config.getString("mode"));
+    proxies = TrustedProxies.fromConfig(config);
+    throttle = new FailedLoginThrottle(env);
     tokens =
         CredentialCache.create(
             env, sha256 -> env.bus().request(AccessContract.FIND_TOKEN, new FindToken(sha256)));
@@ -72,7 +82,46 @@ public final class TokenAuthenticator {
   /// [#authenticateToken], or with FORBIDDEN if a request that relies on a cookie or on loopback
   /// trust comes from a foreign page.
   public Future<Principal> authenticate(HttpServerRequest request) {
-    return credentialOf(request).get();
+    return credentialOf(request)
+        .get()
+        .recover(cause ->
+            throttle(
+                new Attempt(
+                    "rest", proxies.clientOf(request), UploadLimiter.bufferedBytes(request)),
+                cause));
+  }
+
+  /// Authenticates a gRPC call. One with an Origin header comes from a web page, which does not
+  /// count as local.
+  public Future<Principal> authenticateCall(RequestClient client, MultiMap headers) {
+    boolean local = client.isDirectLoopback() && !headers.contains(HttpHeaders.ORIGIN);
+    return authenticate(headers.get(HttpHeaders.AUTHORIZATION), local)
+        .recover(cause -> throttle(new Attempt("grpc", client, 0), cause));
+  }
+
+  public TrustedProxies proxies() {
+    return proxies;
+  }
+
+  /// Records a failed login. Beyond the client's limit a token fails with RATE_LIMIT_EXCEEDED. A
+  /// session keeps its error, by which the dashboard knows to ask for a token.
+  private Future<Principal> throttle(Attempt attempt, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    var status = failure.detail(TOKEN_STATUS);
+    if (!failure.is(FailureCode.AUTH_ERROR) || "missing".equals(status)) {
+      return Future.failedFuture(cause);
+    }
+    var reason = "expired".equals(status) ? LoginFailure.REFUSED : LoginFailure.UNKNOWN;
+    return throttle
+        .onFailure(attempt, reason, Principal.ANONYMOUS)
+        .transform(result ->
+            Future.failedFuture(
+                result.succeeded() || status == null
+                    ? cause
+                    : new KintsugiException(
+                        FailureCode.RATE_LIMIT_EXCEEDED,
+                        failure.text() + ", and too many failed logins from this address",
+                        KintsugiException.from(result.cause()).details())));
   }
 
   /// Captures the credential of a request, so that a long-lived connection can authenticate again.
@@ -82,7 +131,7 @@ public final class TokenAuthenticator {
       return () -> authenticate(authorization, false);
     }
     var session = SessionCookie.read(request);
-    boolean local = trustsLoopback && LocalAccessPolicy.isLocal(request);
+    boolean local = trustsLoopback && proxies.clientOf(request).isDirectLoopback();
     try {
       if (local && (session == null || LocalAccessPolicy.hasLoopbackHost(request))) {
         LocalAccessPolicy.requireLocalHostAndOrigin(
@@ -117,7 +166,7 @@ public final class TokenAuthenticator {
   /// Authenticates the value of an Authorization header. Fails like [#authenticateToken].
   ///
   /// @param local whether the caller is a program on this host, as opposed to a foreign web page
-  public Future<Principal> authenticate(@Nullable String authorization, boolean local) {
+  private Future<Principal> authenticate(@Nullable String authorization, boolean local) {
     if (authorization == null && local && trustsLoopback) {
       return Future.succeededFuture(LOOPBACK_ADMIN);
     }

@@ -1,5 +1,6 @@
 package io.kintsugi.web.tracing;
 
+import io.kintsugi.web.TrustedProxies;
 import io.opentelemetry.sdk.OpenTelemetrySdk;
 import io.opentelemetry.sdk.autoconfigure.AutoConfiguredOpenTelemetrySdk;
 import io.opentelemetry.sdk.resources.Resource;
@@ -31,7 +32,8 @@ public final class OtlpTracing {
   private OtlpTracing() {}
 
   /// Returns null if tracing is off. Closing Vert.x exports the remaining spans.
-  public static @Nullable VertxTracerFactory createTracerFactory(String node, String version) {
+  public static @Nullable VertxTracerFactory createTracerFactory(
+      String node, String version, TrustedProxies proxies) {
     if (Stream.of("OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
         .allMatch(name -> System.getenv().getOrDefault(name, "").isBlank())) {
       return null;
@@ -45,6 +47,7 @@ public final class OtlpTracing {
           "Tracing enabled sampler={}", sdk.getSdkTracerProvider().getSampler().getDescription());
       return new RedactingTracer<>(
           new OpenTelemetryTracingFactory(sdk).tracer(options),
+          proxies,
           () -> sdk.shutdown().join(FLUSH_TIMEOUT_SECONDS, TimeUnit.SECONDS));
     };
   }

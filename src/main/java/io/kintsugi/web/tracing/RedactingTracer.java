@@ -2,9 +2,11 @@ package io.kintsugi.web.tracing;
 
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.core.bus.ClusterRouter;
+import io.kintsugi.web.TrustedProxies;
 import io.vertx.core.Context;
 import io.vertx.core.eventbus.Message;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.spi.observability.HttpRequest;
 import io.vertx.core.spi.tracing.SpanKind;
 import io.vertx.core.spi.tracing.TagExtractor;
 import io.vertx.core.spi.tracing.VertxTracer;
@@ -40,9 +42,11 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
   private static final Pattern TOKEN = Pattern.compile(AccessContract.TOKEN_PREFIX + "\\w{20,}");
 
   private final VertxTracer<I, O> delegate;
+  private final TrustedProxies proxies;
   private final Runnable onClose;
 
-  RedactingTracer(VertxTracer<I, O> delegate, Runnable onClose) {
+  RedactingTracer(VertxTracer<I, O> delegate, TrustedProxies proxies, Runnable onClose) {
+    this.proxies = proxies;
     this.delegate = delegate;
     this.onClose = onClose;
   }
@@ -63,13 +67,13 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
         request,
         spanName(request, operation),
         headers,
-        new AllowedTags<>(tags));
+        new AllowedTags<>(tags, true));
   }
 
   @Override
   public <R> void sendResponse(
       Context context, R response, I span, Throwable failure, TagExtractor<R> tags) {
-    delegate.sendResponse(context, response, span, failure, new AllowedTags<>(tags));
+    delegate.sendResponse(context, response, span, failure, new AllowedTags<>(tags, true));
   }
 
   @Override
@@ -88,13 +92,13 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
         request,
         spanName(request, operation),
         headers,
-        new AllowedTags<>(tags));
+        new AllowedTags<>(tags, false));
   }
 
   @Override
   public <R> void receiveResponse(
       Context context, R response, O span, Throwable failure, TagExtractor<R> tags) {
-    delegate.receiveResponse(context, response, span, failure, new AllowedTags<>(tags));
+    delegate.receiveResponse(context, response, span, failure, new AllowedTags<>(tags, false));
   }
 
   @Override
@@ -113,11 +117,13 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
   }
 
   /// Filters the tags of one request or response.
-  private static final class AllowedTags<R> implements TagExtractor<R> {
+  private final class AllowedTags<R> implements TagExtractor<R> {
     private final TagExtractor<R> source;
+    private final boolean isServer;
     private @Nullable List<Map.Entry<String, String>> tags;
 
-    AllowedTags(TagExtractor<R> source) {
+    AllowedTags(TagExtractor<R> source, boolean isServer) {
+      this.isServer = isServer;
       this.source = source;
     }
 
@@ -152,6 +158,10 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
               allowed.add(Map.entry(name, TOKEN.matcher(value).replaceAll("***")));
             }
           });
+      if (isServer && subject instanceof HttpRequest request) {
+        var client = proxies.clientOf(request.remoteAddress(), false, request.headers());
+        allowed.add(Map.entry("client.address", client.addressText()));
+      }
       if (subject instanceof HttpServerResponse response) {
         for (var header : REQUEST_ID_HEADERS) {
           var id = response.headers().get(header);

@@ -166,6 +166,8 @@ class GrpcVerticleTest {
     assertThat(client.call("StopSystem", "{}", Map.of()).status()).isEqualTo(GrpcStatus.OK);
     assertThat(client.call("StopSystem", "{}", Map.of("origin", "http://evil.example")).status())
         .isEqualTo(GrpcStatus.UNAUTHENTICATED);
+    assertThat(client.call("StopSystem", "{}", Map.of("x-forwarded-for", "127.0.0.1")).status())
+        .isEqualTo(GrpcStatus.UNAUTHENTICATED);
   }
 
   @Test
