@@ -1,5 +1,7 @@
 package io.kintsugi.journal.recovery;
 
+import java.util.Set;
+import java.util.HashSet;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
@@ -19,8 +21,16 @@ import org.jspecify.annotations.Nullable;
 
 /// Scans one journal file and indexes the records with a valid MAC. After an invalid record, it
 /// resynchronizes at the next record header.
+///
+/// The origin chooses the size of the file, so the scan ends once it has met too much that is not a
+/// new authentic record.
 final class JournalFileScanner {
   private static final int CHUNK_BYTES = 4 * 1024 * 1024;
+
+  /// Each invalid record may cost a checksum over the largest possible body.
+  private static final int MAX_REJECTIONS = 64;
+
+  private static final long MAX_WASTED_BYTES = 4L * JournalRecord.MAX_BODY_BYTES;
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
@@ -29,7 +39,10 @@ final class JournalFileScanner {
   private final JournalFile file;
   private final JournalFileName name;
   private final List<RecordLocation> records = new ArrayList<>();
+  private final Set<JournalCoverage.Span> spans = new HashSet<>();
   private long offset;
+  private long wastedBytes;
+  private int rejections;
   private boolean snapshotComplete;
   private @Nullable String rejection;
 
@@ -97,6 +110,10 @@ final class JournalFileScanner {
 
   private Future<JournalFileScanner> advance(ParseResult result, boolean endOfFile) {
     offset += result.consumed();
+    if (wastedBytes > MAX_WASTED_BYTES || rejections >= MAX_REJECTIONS) {
+      reject(0, "too much of the file is invalid");
+      return Future.succeededFuture(this);
+    }
     // A partial record at the end is normal: its writer crashed or is still writing.
     return endOfFile
         ? Future.succeededFuture(this)
@@ -104,8 +121,9 @@ final class JournalFileScanner {
   }
 
   private ParseResult parse(byte[] bytes, boolean endOfFile) {
+    wastedBytes += bytes.length;
     int position = 0;
-    while (position < bytes.length) {
+    while (position < bytes.length && rejections < MAX_REJECTIONS) {
       if (JournalRecord.isBlank(bytes, position, bytes.length)) {
         return new ParseResult(bytes.length, 0);
       }
@@ -144,6 +162,7 @@ final class JournalFileScanner {
 
   /// Keeps only the first reason, since later errors may be caused by it.
   private void reject(int position, String reason) {
+    rejections++;
     if (rejection == null) {
       rejection = originId + " " + file.name() + " at " + (offset + position) + ": " + reason;
     }
@@ -174,6 +193,11 @@ final class JournalFileScanner {
   }
 
   private void accept(JournalRecord record, long position, int length) {
+    if (!spans.add(new JournalCoverage.Span(record.firstSeq(), record.lastSeq()))) {
+      return;
+    }
+    // A record that crosses the end of a chunk is read twice.
+    wastedBytes -= 2L * length;
     snapshotComplete = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
     records.add(
         new RecordLocation(

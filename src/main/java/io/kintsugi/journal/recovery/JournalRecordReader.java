@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.format.JournalFileName;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.origin.OriginJournalContract;
@@ -45,7 +46,7 @@ final class JournalRecordReader {
 
   private <T extends Record> List<T> decode(RecordLocation location, byte[] bytes, Class<T> type) {
     if (JournalRecord.decode(bytes, 0, bytes.length, keys)
-        instanceof JournalRecord.Decoded.Ok(var record, _)) {
+        instanceof JournalRecord.Decoded.Ok(var record, var length) && length == location.bytes() && isInventoried(record, location)) {
       return JournalBodyCodec.decodeEntries(record.body(), type);
     }
     throw KintsugiException.of(
@@ -56,5 +57,14 @@ final class JournalRecordReader {
             + location.file()
             + " at offset "
             + location.offset());
+  }
+
+  /// The origin may since have put another authentic record in its place.
+  private static boolean isInventoried(JournalRecord record, RecordLocation location) {
+    var file = JournalFileName.parse(location.file()).orElseThrow();
+    return record.instanceId() == file.instanceId()
+        && (record.kind() != JournalRecord.Kind.CHANGES) == file.snapshot()
+        && record.firstSeq() == location.firstSeq()
+        && record.lastSeq() == location.lastSeq();
   }
 }
