@@ -5,12 +5,11 @@ import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.HexFormat;
-import java.util.zip.CRC32C;
 
 /// Computes the SHA-256 and the block checksums of a user file in one pass. Not thread-safe.
 public final class FileContentDigest {
   private final MessageDigest sha256 = Digests.newDigest("SHA-256");
-  private final CRC32C crc = new CRC32C();
+  private final MessageDigest block = Digests.newDigest("SHA-256");
   private final StringBuilder checksums = new StringBuilder();
   private final int blockBytes;
   private long offset;
@@ -24,7 +23,7 @@ public final class FileContentDigest {
     sha256.update(bytes.duplicate());
     while (bytes.hasRemaining()) {
       int length = (int) Math.min(bytes.remaining(), blockBytes - offset % blockBytes);
-      crc.update(bytes.slice(bytes.position(), length));
+      block.update(bytes.slice(bytes.position(), length));
       bytes.position(bytes.position() + length);
       offset += length;
       if (offset % blockBytes == 0) {
@@ -44,7 +43,6 @@ public final class FileContentDigest {
   }
 
   private void endBlock() {
-    checksums.append(HexFormat.of().toHexDigits((int) crc.getValue()));
-    crc.reset();
+    checksums.append(BlockChecksums.finish(block));
   }
 }

@@ -238,8 +238,8 @@ class CatalogTreeIT {
   void blockChecksumsSurviveCorruptionAndFollowCopies() {
     var original = new Fingerprint(600_000, TIME, null);
     var edited = new Fingerprint(600_000, TIME.plusSeconds(1), null);
-    var good = new BlockChecksums(0, "0000000a0000000b0000000c");
-    var other = new BlockChecksums(0, "f".repeat(24));
+    var good = new BlockChecksums(0, "a".repeat(32) + "b".repeat(32) + "c".repeat(32));
+    var other = new BlockChecksums(0, "f".repeat(96));
     var save = CatalogTreeContract.SAVE_FILE_RECORD;
     var get = CatalogTreeContract.GET_BLOCK_CHECKSUMS;
     var middle = new GetBlockChecksums(CHECKSUM, 1, 1);
@@ -250,7 +250,7 @@ class CatalogTreeIT {
         CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
         new SaveFileRecord("usb", "k", original, CHECKSUM));
     catalog.call(save, new SaveFileRecord("nas", "k", edited, OTHER_CHECKSUM, other));
-    assertThat(catalog.call(get, middle)).isEqualTo(new BlockChecksums(1, "0000000b"));
+    assertThat(catalog.call(get, middle)).isEqualTo(new BlockChecksums(1, "b".repeat(32)));
 
     catalog.call(save, new SaveFileRecord("usb", "k", edited, OTHER_CHECKSUM, other));
     assertFails(FailureCode.NOT_FOUND, get, middle);

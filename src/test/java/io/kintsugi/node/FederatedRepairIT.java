@@ -39,14 +39,17 @@ class FederatedRepairIT {
     Files.setLastModifiedTime(file, FileTime.from(MODIFIED_AT));
   }
 
-  /// Flips a bit without changing size or modification time.
+  /// Changes a file but not its size, its modification time or the CRC32C of any block.
   private static void corrupt(Path file) throws Exception {
     var time = Files.getLastModifiedTime(file);
     try (var handle = new RandomAccessFile(file.toFile(), "rw")) {
-      handle.seek(handle.length() / 2);
-      int original = handle.read();
-      handle.seek(handle.length() / 2);
-      handle.write(original ^ 1);
+      long offset = handle.length() / 2;
+      for (int polynomial : new int[] {0xf1, 0x76, 0xec, 0x05, 0x01}) {
+        handle.seek(offset);
+        int original = handle.read();
+        handle.seek(offset++);
+        handle.write(original ^ polynomial);
+      }
     }
     Files.setLastModifiedTime(file, time);
   }
@@ -124,7 +127,18 @@ class FederatedRepairIT {
       assertOnlyReplicaIsUnrepairable(node, store, primary);
       assertReplicasAreMirrored(node, primary, secondary);
       assertNewReplicaStaysPrivate(node, store, primary, secondary);
+      assertPlantedFileDoesNotGetEtagOfUpload(node, store, primary, secondary);
     }
+  }
+
+  private static void assertPlantedFileDoesNotGetEtagOfUpload(RunningNode node, NodeS3Client store, Path primary, Path secondary) throws Exception {
+    putTree(node, "heal");
+    store.put(BUCKET, "order", "pay to 1111".getBytes(UTF_8));
+    var etag = store.client().headObject(head -> head.bucket(BUCKET).key("order")).eTag();
+    var planted = Files.writeString(secondary.resolve("copies/order"), "pay to 6666");
+    Files.setLastModifiedTime(planted, Files.getLastModifiedTime(primary.resolve("order")));
+    Files.delete(primary.resolve("order"));
+    assertThatThrownBy(() -> store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("order").ifMatch(etag))).isInstanceOf(S3Exception.class);
   }
 
   private static void assertCorruptionReported(
@@ -161,6 +175,7 @@ class FederatedRepairIT {
   private static void assertOnlyReplicaIsUnrepairable(
       RunningNode node, NodeS3Client store, Path primary) throws Exception {
     corrupt(primary.resolve("single.txt"));
+    assertThatThrownBy(() -> store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("single.txt").range("bytes=8-18"))).isInstanceOf(S3Exception.class);
     verify(node);
     var status =
         awaitMaintenance(

@@ -110,8 +110,8 @@ public final class FileMetadataRepository {
             "SELECT encode(substr(block_checksums, $2, $3), 'hex') FROM tree_file"
                 + " WHERE sha256 = $1 AND block_checksums IS NOT NULL LIMIT 1",
             request.sha256(),
-            request.firstBlock() * Integer.BYTES + 1,
-            request.blockCount() * Integer.BYTES)
+            request.firstBlock() * BlockChecksums.CHECKSUM_BYTES + 1,
+            request.blockCount() * BlockChecksums.CHECKSUM_BYTES)
         .map(rows -> {
           if (rows.size() == 0) {
             throw KintsugiException.of(

@@ -1,15 +1,18 @@
 package io.kintsugi.contract.origin;
 
+import java.security.MessageDigest;
 import java.util.HexFormat;
-import java.util.zip.CRC32C;
 
-/// The CRC32C checksums of consecutive blocks of a user file. Unlike the hash of the whole file,
-/// they allow any range to be verified before it is served.
+/// The checksums of consecutive blocks of a user file. Unlike the hash of the whole file, they
+/// allow any range to be verified before it is served. Each is a truncated SHA-256, because an
+/// origin could change a block without changing its CRC.
 ///
 /// @param firstBlock the index of the first block covered
-/// @param hex eight digits per block
+/// @param hex 32 digits per block
 public record BlockChecksums(int firstBlock, String hex) {
-  private static final int DIGITS = 2 * Integer.BYTES;
+  public static final int CHECKSUM_BYTES = 16;
+
+  private static final int DIGITS = 2 * CHECKSUM_BYTES;
   private static final int MIN_BLOCK_BYTES = 256 << 10;
   private static final int MAX_BLOCK_BYTES = 4 << 20;
   private static final int TARGET_BLOCKS = 1 << 16;
@@ -21,10 +24,13 @@ public record BlockChecksums(int firstBlock, String hex) {
         Long.highestOneBit(fileBytes / TARGET_BLOCKS), MIN_BLOCK_BYTES, MAX_BLOCK_BYTES);
   }
 
-  public boolean matches(int block, byte[] content) {
-    var crc = new CRC32C();
-    crc.update(content);
-    int from = (block - firstBlock) * DIGITS;
-    return (int) crc.getValue() == HexFormat.fromHexDigits(hex, from, from + DIGITS);
+  /// Finishes the SHA-256 of a block and returns its checksum.
+  public static String finish(MessageDigest sha256) {
+    return HexFormat.of().formatHex(sha256.digest(), 0, CHECKSUM_BYTES);
+  }
+
+  /// Returns whether the block has this checksum.
+  public boolean matches(int block, String checksum) {
+    return hex.regionMatches((block - firstBlock) * DIGITS, checksum, 0, DIGITS);
   }
 }

@@ -52,6 +52,15 @@ public record FileContentVersion(
         .orElse(null);
   }
 
+  /// Returns the hash of the content that the recorded metadata was written for, or null.
+  public @Nullable String recordedSha256() {
+    return objects.stream()
+        .filter(object -> !object.pending() && isDescribedBy(object))
+        .findFirst()
+        .map(TreeObject::sha256)
+        .orElse(null);
+  }
+
   private boolean isDescribedBy(TreeObject object) {
     if (object.info().sizeBytes() != fingerprint().sizeBytes()) {
       return false;

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.read;
 
+import org.jspecify.annotations.Nullable;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
@@ -34,9 +35,13 @@ public final class BlockChecksumLoader {
     this.verifier = verifier;
   }
 
-  /// Returns the checksums that cover the slice, or nothing if the replica has not been hashed.
-  Future<Optional<BlockChecksums>> load(FileReplica replica, ByteRange.Slice slice) {
-    var sha256 = replica.expectedSha256();
+  /// Returns the checksums that cover the slice, or nothing if the content is unknown.
+  ///
+  /// @param claimedSha256 the content whose ETag the replica would be served with, or null. It
+  ///   applies to a replica that has not been hashed, as far as its checksums are known.
+  Future<Optional<BlockChecksums>> load(FileReplica replica, @Nullable String claimedSha256, ByteRange.Slice slice) {
+    boolean hashed = replica.expectedSha256() != null;
+    var sha256 = hashed ? replica.expectedSha256() : claimedSha256;
     if (sha256 == null || slice.lengthBytes() == 0) {
       return Future.succeededFuture(Optional.empty());
     }
@@ -45,11 +50,15 @@ public final class BlockChecksumLoader {
     int end = (int) Math.ceilDiv(slice.offset() + slice.lengthBytes(), blockBytes);
     var request = new GetBlockChecksums(sha256, first, end - first);
     return fetch(request)
-        .recover(cause ->
-            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-                ? rehash(replica).compose(_ -> fetch(request))
-                : Future.failedFuture(cause))
-        .map(Optional::of);
+        .map(Optional::of)
+        .recover(cause -> {
+          if (!KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
+            return Future.failedFuture(cause);
+          }
+          return hashed
+              ? rehash(replica).compose(_ -> fetch(request)).map(Optional::of)
+              : Future.succeededFuture(Optional.empty());
+        });
   }
 
   private Future<BlockChecksums> fetch(GetBlockChecksums request) {

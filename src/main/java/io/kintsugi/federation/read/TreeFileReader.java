@@ -167,7 +167,7 @@ public final class TreeFileReader {
     var unverified =
         version.matchingReplicas(false).stream().sorted(origins.readPreference()).toList();
     var entry = version.toEntry(found.key(), found.entry().conflictOf());
-    var checksums = checksumLoader.load(attempt.first(), slice);
+    var checksums = checksumLoader.load(attempt.first(), version.recordedSha256(), slice);
     return checksums
         .compose(_ -> openCacheTee(entry, slice, attempt.first()))
         .compose(tee -> {

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
@@ -145,7 +146,9 @@ public final class FileRangeReader extends RangeStreamer {
       throws DriverException {
     long start = blockStart(offset);
     var block = readFully(start, (int) (blockEnd(offset) - start));
-    if (!checksums.matches((int) (start / blockBytes), block)) {
+    var sha256 = Digests.newDigest("SHA-256");
+    sha256.update(block);
+    if (!checksums.matches((int) (start / blockBytes), BlockChecksums.finish(sha256))) {
       // An ordinary concurrent write is not corruption.
       checkFingerprint();
       throw KintsugiException.of(

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Requests the chunk index of a file from another origin and decodes the response stream.
 final class ChunkIndexFetcher {
-  private static final int MAX_BYTES = 64 << 20;
+  static final int MAX_BYTES = 64 << 20;
 
   record FetchedIndex(ChunkIndexRecord record, ChunkIndexStats stats) {}
 

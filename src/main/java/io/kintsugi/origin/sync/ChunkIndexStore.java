@@ -38,7 +38,9 @@ final class ChunkIndexStore {
     byte[] bytes;
     try {
       long size = driver.sizeOf(cachePath(path));
-      if (size <= 0 || size > ChunkIndexRecord.maxEncodedBytes(fingerprint.sizeBytes())) {
+      // The origin chooses both sizes.
+      long maxBytes = Math.min(ChunkIndexFetcher.MAX_BYTES, ChunkIndexRecord.maxEncodedBytes(fingerprint.sizeBytes()));
+      if (size <= 0 || size > maxBytes) {
         return Lookup.MISS;
       }
       bytes = driver.readSmall(cachePath(path), Math.toIntExact(size));
