@@ -191,6 +191,9 @@ components:
                 additionalProperties: false
               objects: {type: integer}
               bytes: {type: integer}
+              untagged_bytes:
+                type: integer
+                description: Data in the earlier shard format, whose blocks have no keyed tags
               survives_losses: {type: integer}
               survives_node_losses:
                 type: [integer, "null"]
@@ -212,7 +215,7 @@ components:
               warning: {type: [string, "null"]}
             required:
               [bucket, layout, objects, bytes, survives_losses, objects_by_spare, oldest_verified,
-               unreachable_origins, warning]
+               untagged_bytes, unreachable_origins, warning]
             additionalProperties: false
         shared_devices:
           type: array
@@ -227,5 +230,9 @@ components:
               warning: {type: string}
             required: [device, origins, warning]
             additionalProperties: false
-      required: [objects, bytes, at, buckets, shared_devices]
+        warnings:
+          type: array
+          items: {type: string}
+          description: Data that the operator of an origin could read or forge, and what to do
+      required: [objects, bytes, at, buckets, shared_devices, warnings]
       additionalProperties: false

@@ -380,6 +380,9 @@ components:
         reserve_bytes: {type: integer}
         weight: {type: number}
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
+        warning:
+          type: [string, "null"]
+          description: Only when the origin is added; set if it is remote and stores shards
       required:
         [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
          free_bytes, free_inodes, latency_p50_ms, latency_p99_ms, consecutive_failures, last_check,

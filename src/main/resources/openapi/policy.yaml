@@ -127,6 +127,9 @@ components:
         emergency_heal_timeout_seconds: {type: number}
         auto_heal_enabled: {type: boolean}
         heal_verification_required: {type: boolean}
+        rewrite_untagged:
+          type: boolean
+          description: Whether data without keyed block tags is rewritten in the background
         priority_mapping:
           type: object
           properties:
@@ -154,7 +157,7 @@ components:
       required:
         [version, max_concurrent_heals, emergency_heal_timeout, emergency_heal_timeout_seconds,
          auto_heal_enabled, heal_verification_required, priority_mapping, throttle_mbps,
-         rebuild_after, rebuild_after_seconds]
+         rebuild_after, rebuild_after_seconds, rewrite_untagged]
       additionalProperties: false
 
     HealPolicyChange:
@@ -166,6 +169,9 @@ components:
         emergency_heal_timeout_seconds: {type: number, minimum: 0}
         auto_heal_enabled: {type: boolean}
         heal_verification_required: {type: boolean}
+        rewrite_untagged:
+          type: boolean
+          description: Whether data without keyed block tags is rewritten in the background
         priority_mapping:
           type: object
           properties:

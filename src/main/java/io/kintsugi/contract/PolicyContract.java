@@ -120,6 +120,7 @@ public final class PolicyContract {
   ///   elsewhere, or [#NEVER]; null means 30 minutes
   /// @param throttleMbps megabytes per second and origin for heals and scans while clients are
   ///   busy; null means the default
+  /// @param rewriteUntagged whether to rewrite segments without block tags; null means no
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -130,7 +131,8 @@ public final class PolicyContract {
       int maxWorkers,
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
-      @Nullable Long throttleMbps) {
+      @Nullable Long throttleMbps,
+      @Nullable Boolean rewriteUntagged) {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
 
@@ -162,7 +164,12 @@ public final class PolicyContract {
           maxWorkers,
           queueCapacity,
           null,
+          null,
           null);
+    }
+
+    public boolean rewritesUntagged() {
+      return Boolean.TRUE.equals(rewriteUntagged);
     }
 
     public long effectiveThrottleMbps() {
@@ -238,7 +245,8 @@ public final class PolicyContract {
       @Nullable Boolean healVerificationRequired,
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis,
-      @Nullable Long throttleMbps) {
+      @Nullable Long throttleMbps,
+      @Nullable Boolean rewriteUntagged) {
     /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
         @Nullable Long expectedVersion,
@@ -254,6 +262,7 @@ public final class PolicyContract {
           autoHealEnabled,
           healVerificationRequired,
           priorityMapping,
+          null,
           null,
           null);
     }

@@ -95,7 +95,8 @@ final class PolicyValidator {
         old.maxWorkers(),
         old.queueCapacity(),
         orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
-        orElse(change.throttleMbps(), old.effectiveThrottleMbps()));
+        orElse(change.throttleMbps(), old.effectiveThrottleMbps()),
+        orElse(change.rewriteUntagged(), old.rewritesUntagged()));
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
@@ -131,7 +132,8 @@ final class PolicyValidator {
         orElse(start.maxWorkers(), old.maxWorkers()),
         orElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis(),
-        old.throttleMbps());
+        old.throttleMbps(),
+        old.rewriteUntagged());
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {

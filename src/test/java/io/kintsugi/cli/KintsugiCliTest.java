@@ -259,6 +259,16 @@ class KintsugiCliTest {
   }
 
   @Test
+  void warnsAboutUnencryptedDataOnRemoteOrigins() throws Exception {
+    var durability = "{\"buckets\":[],\"warnings\":[\"Encrypt photos\"]}";
+    assertThat(runWithData(durability, "durability").out()).contains("WARNING: Encrypt photos");
+    assertThat(runStatus(new Response(200, durability)).out()).contains("Encrypt photos");
+    var added = runWithData("{\"warning\":\"It is remote\"}", "origins", "add", "box", "sftp");
+    assertThat(added.code()).isZero();
+    assertThat(added.err()).contains("warning: It is remote");
+  }
+
+  @Test
   void durabilityPrintsWarnings() throws Exception {
     var durability = "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"Cannot reach disk-7\"}]}";
     assertThat(runWithData(durability, "durability").out())

@@ -174,6 +174,7 @@ class HealOutageTest {
             8,
             100,
             time.toMillis(),
+            null,
             null);
     services.policy.publish(services.env());
   }

@@ -103,7 +103,17 @@ class HealSimulationTest {
       throws Exception {
     services.policy.heal =
         new HealPolicy(
-            1, maxHeals, emergencyMillis, auto, readBack, Map.of(), 8, 100, null, throttleMbps);
+            1,
+            maxHeals,
+            emergencyMillis,
+            auto,
+            readBack,
+            Map.of(),
+            8,
+            100,
+            null,
+            throttleMbps,
+            null);
     simulation.run(services.policy::publish);
   }
 

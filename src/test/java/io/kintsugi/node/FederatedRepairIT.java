@@ -131,14 +131,17 @@ class FederatedRepairIT {
     }
   }
 
-  private static void assertPlantedFileDoesNotGetEtagOfUpload(RunningNode node, NodeS3Client store, Path primary, Path secondary) throws Exception {
+  private static void assertPlantedFileDoesNotGetEtagOfUpload(
+      RunningNode node, NodeS3Client store, Path primary, Path secondary) throws Exception {
     putTree(node, "heal");
     store.put(BUCKET, "order", "pay to 1111".getBytes(UTF_8));
     var etag = store.client().headObject(head -> head.bucket(BUCKET).key("order")).eTag();
     var planted = Files.writeString(secondary.resolve("copies/order"), "pay to 6666");
     Files.setLastModifiedTime(planted, Files.getLastModifiedTime(primary.resolve("order")));
     Files.delete(primary.resolve("order"));
-    assertThatThrownBy(() -> store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("order").ifMatch(etag))).isInstanceOf(S3Exception.class);
+    assertThatThrownBy(() ->
+            store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("order").ifMatch(etag)))
+        .isInstanceOf(S3Exception.class);
   }
 
   private static void assertCorruptionReported(
@@ -175,7 +178,11 @@ class FederatedRepairIT {
   private static void assertOnlyReplicaIsUnrepairable(
       RunningNode node, NodeS3Client store, Path primary) throws Exception {
     corrupt(primary.resolve("single.txt"));
-    assertThatThrownBy(() -> store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("single.txt").range("bytes=8-18"))).isInstanceOf(S3Exception.class);
+    assertThatThrownBy(() ->
+            store
+                .client()
+                .getObjectAsBytes(get -> get.bucket(BUCKET).key("single.txt").range("bytes=8-18")))
+        .isInstanceOf(S3Exception.class);
     verify(node);
     var status =
         awaitMaintenance(

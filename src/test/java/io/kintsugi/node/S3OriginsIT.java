@@ -15,6 +15,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 
 /// Tests a node with six local and two S3 origins (B1).
 @ExtendWith(NodeLogs.class)
@@ -117,9 +118,39 @@ class S3OriginsIT {
     var created =
         node.rest().post("/api/v1/origins", s3Definition("cloud-3", ExternalS3Server.BUCKET));
     assertThat(created.path("marker").asText()).as(created.toString()).isEqualTo("ours");
+    assertThat(created.path("warning").asText())
+        .contains("cloud-3 is remote", "put-bucket-encryption");
+    assertWarnsUntilBucketsAreEncrypted(node);
     var missingBucket = s3Definition("cloud-4", "nowhere");
     assertThat(node.rest().expectError("POST", "/api/v1/origins", missingBucket, 503))
         .contains("cloud-4");
+  }
+
+  private static void assertWarnsUntilBucketsAreEncrypted(RunningNode node) throws Exception {
+    node.rest().put("/api/v1/buckets/a-plain", "{}");
+    await()
+        .untilAsserted(() ->
+            assertThat(node.rest().get("/api/v1/durability").at("/warnings/0").asText())
+                .contains("cloud-3", "put-bucket-encryption --bucket a-plain"));
+    var rule =
+        ServerSideEncryptionRule.builder()
+            .applyServerSideEncryptionByDefault(byDefault -> byDefault.sseAlgorithm("AES256"))
+            .build();
+    try (var store = new NodeS3Client(node.s3Url())) {
+      var s3 = store.client();
+      for (var bucket : s3.listBuckets().buckets()) {
+        s3.putBucketEncryption(put ->
+            put.bucket(bucket.name())
+                .serverSideEncryptionConfiguration(config -> config.rules(rule)));
+      }
+      await()
+          .untilAsserted(
+              () -> assertThat(node.rest().get("/api/v1/durability").path("warnings")).isEmpty());
+      s3.deleteBucket(delete -> delete.bucket("a-plain"));
+      s3.listBuckets()
+          .buckets()
+          .forEach(bucket -> s3.deleteBucketEncryption(delete -> delete.bucket(bucket.name())));
+    }
   }
 
   private static String s3Definition(String id, String bucket) {

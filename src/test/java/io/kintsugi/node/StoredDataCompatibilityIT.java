@@ -118,6 +118,27 @@ class StoredDataCompatibilityIT {
       assertThat(selectAll(rebuilt, "garbage_shard"))
           .containsAll(selectAll(original, "garbage_shard"));
       assertReadableAndWritable(node);
+      assertRewritesUntaggedDataOnRequest(node);
+    }
+  }
+
+  private static void assertRewritesUntaggedDataOnRequest(RunningNode node) throws Exception {
+    var rest = node.rest();
+    assertThat(rest.get("/api/v1/durability").path("warnings").toString())
+        .contains("plain-before", "rewrite_untagged=true");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      var before = readVersions(store.client(), "plain-before");
+      rest.put("/admin/policy/heal", "{\"rewrite_untagged\":true}");
+      await("all data tagged")
+          .atMost(TIMEOUT)
+          .pollInterval(Duration.ofMillis(500))
+          .untilAsserted(() -> {
+            var report = rest.get("/api/v1/durability");
+            assertThat(report.findValuesAsText("untagged_bytes"))
+                .as("%s", report)
+                .containsOnly("0");
+          });
+      assertThat(readVersions(store.client(), "plain-before")).isEqualTo(before);
     }
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.bucket;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -40,17 +41,17 @@ final class DurabilityCalculation {
   private static final String PAGE =
       """
       SELECT v.version_id, v.bucket_id, v.size_bytes, v.more, s.k, l.copies, l.unreachable,
-             greatest(s.verified, l.covered)
+             greatest(s.verified, l.covered), CASE WHEN s.format = 1 THEN s.size_bytes ELSE 0 END
         FROM (SELECT *, lead(true, 1, false) OVER w AS more, sum(weight) OVER w - weight AS before
                 FROM (SELECT version_id, bucket_id, size_bytes, greatest(segments, 1) AS weight
                         FROM version WHERE version_id > $1 AND deleted_seq IS NULL AND NOT marker
                        ORDER BY version_id LIMIT $2::bigint + 1) page
               WINDOW w AS (ORDER BY version_id ROWS UNBOUNDED PRECEDING)) v
         LEFT JOIN LATERAL (
-          SELECT write_id, partition_id, k, created, verified FROM segment
+          SELECT write_id, partition_id, k, created, verified, format, size_bytes FROM segment
            WHERE write_id = v.version_id AND owner_id = v.version_id AND live
           UNION ALL
-          SELECT write_id, partition_id, k, created, verified FROM segment
+          SELECT write_id, partition_id, k, created, verified, format, size_bytes FROM segment
            WHERE owner_id = v.version_id AND owner_id <> write_id AND live) s ON true
         LEFT JOIN LATERAL (
           SELECT array_agg(l.attempt_id::text || l.shard_index) AS copies
@@ -128,7 +129,11 @@ final class DurabilityCalculation {
   }
 
   Future<DurabilityReport> start() {
-    var buckets = db.query("SELECT bucket_id, name, k, m FROM bucket");
+    var buckets =
+        db.query(
+            "SELECT bucket_id, name, k, m, EXISTS (SELECT FROM bucket_document d WHERE d.bucket = b.name"
+                + " AND d.kind = $1) FROM bucket b",
+            BucketDocumentKind.ENCRYPTION.storedName());
     var origins =
         db.query(
             "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
@@ -230,10 +235,12 @@ final class DurabilityCalculation {
   private final class BucketTotals {
     final String name;
     final ErasureLayout layout;
+    final boolean encryptsByDefault;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
     long bytes;
+    long untaggedBytes;
     boolean allVerified = true;
     Instant oldestVerified = Instant.MAX;
     int nodeLosses = Integer.MAX_VALUE;
@@ -242,6 +249,7 @@ final class DurabilityCalculation {
     BucketTotals(Row bucket) {
       name = requireNonNull(bucket.getString(1));
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
+      encryptsByDefault = bucket.getBoolean(4);
     }
 
     /// Returns the segment's redundancy. A version without segments counts as unreadable.
@@ -253,6 +261,7 @@ final class DurabilityCalculation {
       if (row.getValue(6) != null) {
         unreachableOrigins.addAll(List.of(row.getArrayOfStrings(6)));
       }
+      untaggedBytes += row.getLong(8);
       var verified = row.getOffsetDateTime(7);
       allVerified &= verified != null;
       if (verified != null && verified.toInstant().isBefore(oldestVerified)) {
@@ -282,7 +291,9 @@ final class DurabilityCalculation {
           objects > 0 && allVerified ? oldestVerified : null,
           List.copyOf(unreachableOrigins),
           reported(nodeLosses),
-          reported(zoneLosses));
+          reported(zoneLosses),
+          encryptsByDefault,
+          untaggedBytes);
     }
 
     private static @Nullable Integer reported(int losses) {

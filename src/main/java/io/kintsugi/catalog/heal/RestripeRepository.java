@@ -30,6 +30,7 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.OffsetDateTime;
+import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -95,12 +96,13 @@ public final class RestripeRepository {
         SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[], $7::text[])
                       AS s(origin_id, domain, usable, available_bytes, group_name)
       ), page AS MATERIALIZED (
-        SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
+        SELECT write_id, owner_id, k, m, size_bytes, shard_bytes, format FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
       ), mismatched AS MATERIALIZED (
         SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
           FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
          WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s END
+            OR ($8 AND c.format = 1)
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
         SELECT write_id, 'relay', 0, 'Background', m FROM mismatched WHERE replicated OR fits
@@ -145,7 +147,9 @@ public final class RestripeRepository {
 
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
-    var values = toParameters(request.candidates()).values(after, request.max());
+    var leading = toParameters(request.candidates()).values(after, request.max());
+    var values = Arrays.copyOf(leading, leading.length + 1);
+    values[leading.length] = request.rewriteUntagged();
     return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
         .map(rows -> {
           var row = rows.iterator().next();

@@ -27,6 +27,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
               for (var device : data.path("shared_devices")) {
                 out().println("WARNING: " + device.path("warning").asText());
               }
+              data.path("warnings").forEach(text -> out().println("WARNING: " + text.asText()));
             });
   }
 

@@ -145,7 +145,12 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
           @Nullable Map<String, Path> credentials) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
-    return printOrigin(api().post(PATH, body));
+    var origin = api().post(PATH, body);
+    int exitCode = printOrigin(origin);
+    if (origin.hasNonNull("warning")) {
+      err().println("kintsugi: warning: " + origin.path("warning").asText());
+    }
+    return exitCode;
   }
 
   @Command(

@@ -92,6 +92,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       }
     }
     warnings.addAll(durability.path("shared_devices").findValuesAsText("warning"));
+    durability.path("warnings").forEach(warning -> warnings.add(warning.asText()));
     warnings.forEach(warning -> printLine("Warning", warning));
     out().println();
     var table = new TextTable("SUBSYSTEM", "STATUS", "LAST CHECK", "ERROR");

@@ -489,6 +489,8 @@ public final class CatalogContract {
   /// @param survivesNodeLosses how many more nodes may fail; null on a single node or without
   ///   objects
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
+  /// @param encryptsByDefault whether the bucket has a default encryption
+  /// @param untaggedBytes the data in shards without block tags
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -499,7 +501,9 @@ public final class CatalogContract {
       @Nullable Instant oldestVerified,
       @Nullable List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
-      @Nullable Integer survivesZoneLosses) {
+      @Nullable Integer survivesZoneLosses,
+      boolean encryptsByDefault,
+      long untaggedBytes) {
     public BucketDurability(
         String bucket,
         ErasureLayout layout,
@@ -519,7 +523,9 @@ public final class CatalogContract {
           oldestVerified,
           unreachableOrigins,
           null,
-          null);
+          null,
+          false,
+          0);
     }
 
     public BucketDurability {

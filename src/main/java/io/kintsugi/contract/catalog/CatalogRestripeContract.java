@@ -24,8 +24,13 @@ public final class CatalogRestripeContract {
   ///
   /// @param max the number of segments to scan, 1 to 10,000
   /// @param candidates the origins of the pool
+  /// @param rewriteUntagged whether a segment also qualifies because it has no block tags
   public record EnqueueRestripes(
-      @Nullable String after, int max, List<CandidateOrigin> candidates) {
+      @Nullable String after, int max, List<CandidateOrigin> candidates, boolean rewriteUntagged) {
+    public EnqueueRestripes(@Nullable String after, int max, List<CandidateOrigin> candidates) {
+      this(after, max, candidates, false);
+    }
+
     public EnqueueRestripes {
       candidates = List.copyOf(candidates);
     }

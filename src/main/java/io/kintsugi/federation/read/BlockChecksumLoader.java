@@ -1,6 +1,5 @@
 package io.kintsugi.federation.read;
 
-import org.jspecify.annotations.Nullable;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
@@ -18,6 +17,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// Provides the block checksums against which a read is verified.
 ///
@@ -39,7 +39,8 @@ public final class BlockChecksumLoader {
   ///
   /// @param claimedSha256 the content whose ETag the replica would be served with, or null. It
   ///   applies to a replica that has not been hashed, as far as its checksums are known.
-  Future<Optional<BlockChecksums>> load(FileReplica replica, @Nullable String claimedSha256, ByteRange.Slice slice) {
+  Future<Optional<BlockChecksums>> load(
+      FileReplica replica, @Nullable String claimedSha256, ByteRange.Slice slice) {
     boolean hashed = replica.expectedSha256() != null;
     var sha256 = hashed ? replica.expectedSha256() : claimedSha256;
     if (sha256 == null || slice.lengthBytes() == 0) {

@@ -117,7 +117,8 @@ final class BackfillScheduler {
   /// Queues segments that can now get their bucket's layout. Returns how many still lack it.
   ///
   /// @param usable matches origins that accept new shards
-  Future<Long> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
+  Future<Long> queueRestripes(
+      List<OriginState> origins, Predicate<OriginState> usable, boolean rewriteUntagged) {
     var topology = PoolTopology.of(origins);
     var candidates =
         origins.stream()
@@ -127,15 +128,18 @@ final class BackfillScheduler {
                     usable.test(origin),
                     origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();
-    return queueRestripes(candidates, null, 0);
+    return queueRestripes(candidates, rewriteUntagged, null, 0);
   }
 
   private Future<Long> queueRestripes(
-      List<CandidateOrigin> candidates, @Nullable String after, long total) {
+      List<CandidateOrigin> candidates,
+      boolean rewriteUntagged,
+      @Nullable String after,
+      long total) {
     return env.bus()
         .request(
             CatalogRestripeContract.ENQUEUE_RESTRIPES,
-            new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates))
+            new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates, rewriteUntagged))
         .compose(page -> {
           if (page.enqueued() > 0) {
             LOG.info("Queued restripes segments={}", page.enqueued());
@@ -143,7 +147,7 @@ final class BackfillScheduler {
           long pending = total + page.pending();
           return page.nextAfter() == null || cancelled.getAsBoolean()
               ? Future.succeededFuture(pending)
-              : queueRestripes(candidates, page.nextAfter(), pending);
+              : queueRestripes(candidates, rewriteUntagged, page.nextAfter(), pending);
         });
   }
 }

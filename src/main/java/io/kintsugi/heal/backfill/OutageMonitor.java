@@ -108,7 +108,11 @@ public final class OutageMonitor {
   private boolean following;
 
   /// The state a sweep depends on. A change triggers another sweep.
-  private record SweepInputs(Set<String> outOrigins, Set<String> usable, long rebuildAfterMillis) {}
+  private record SweepInputs(
+      Set<String> outOrigins,
+      Set<String> usable,
+      long rebuildAfterMillis,
+      boolean rewriteUntagged) {}
 
   /// @param removed matches origins that were removed from the pool
   /// @param planning whether this node currently plans for the cluster
@@ -406,7 +410,12 @@ public final class OutageMonitor {
     var outOrigins = outOrigins();
     var usable = new HashSet<String>();
     origins.stream().filter(this::isUsable).forEach(origin -> usable.add(origin.id()));
-    var inputs = new SweepInputs(outOrigins, usable, currentPolicy.effectiveRebuildAfterMillis());
+    var inputs =
+        new SweepInputs(
+            outOrigins,
+            usable,
+            currentPolicy.effectiveRebuildAfterMillis(),
+            currentPolicy.rewritesUntagged());
     var last = lastSweepInputs;
     neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
     var now = env.clock().instant();
@@ -452,7 +461,7 @@ public final class OutageMonitor {
     nextRestripeAt = Instant.MAX;
     long startNanos = env.nanos();
     return backfillScheduler
-        .queueRestripes(origins, this::isUsable)
+        .queueRestripes(origins, this::isUsable, policy != null && policy.rewritesUntagged())
         .andThen(pending -> {
           boolean draining =
               origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING));

@@ -1,7 +1,5 @@
 package io.kintsugi.journal.recovery;
 
-import java.util.Set;
-import java.util.HashSet;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
@@ -16,7 +14,9 @@ import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Scans one journal file and indexes the records with a valid MAC. After an invalid record, it

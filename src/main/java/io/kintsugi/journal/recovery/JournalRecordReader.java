@@ -1,6 +1,5 @@
 package io.kintsugi.journal.recovery;
 
-import io.kintsugi.format.JournalFileName;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.origin.OriginJournalContract;
@@ -8,6 +7,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
@@ -46,7 +46,9 @@ final class JournalRecordReader {
 
   private <T extends Record> List<T> decode(RecordLocation location, byte[] bytes, Class<T> type) {
     if (JournalRecord.decode(bytes, 0, bytes.length, keys)
-        instanceof JournalRecord.Decoded.Ok(var record, var length) && length == location.bytes() && isInventoried(record, location)) {
+            instanceof JournalRecord.Decoded.Ok(var record, var length)
+        && length == location.bytes()
+        && isInventoried(record, location)) {
       return JournalBodyCodec.decodeEntries(record.body(), type);
     }
     throw KintsugiException.of(

@@ -41,8 +41,11 @@ final class RecoveryFooterReader {
                 stored.name().path(), stored.incarnation(), VerifyDepth.DEEP, stored.packed()))
         .compose(finding ->
             finding.status() == ShardStatus.HEALTHY && finding.sizeBytes() == stored.sizeBytes()
- // The origin could answer the second read with the footer of another write.
- ? readTail(stored).map(tail -> decodeFooter(stored, tail).filter(shard -> shard.footerSha256().equals(finding.footerSha256())))
+                // The origin could answer the second read with the footer of another write.
+                ? readTail(stored)
+                    .map(tail ->
+                        decodeFooter(stored, tail)
+                            .filter(shard -> shard.footerSha256().equals(finding.footerSha256())))
                 : Future.succeededFuture(Optional.<VerifiedShard>empty()))
         .otherwise(_ -> Optional.empty());
   }

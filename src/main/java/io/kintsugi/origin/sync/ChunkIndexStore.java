@@ -39,7 +39,10 @@ final class ChunkIndexStore {
     try {
       long size = driver.sizeOf(cachePath(path));
       // The origin chooses both sizes.
-      long maxBytes = Math.min(ChunkIndexFetcher.MAX_BYTES, ChunkIndexRecord.maxEncodedBytes(fingerprint.sizeBytes()));
+      long maxBytes =
+          Math.min(
+              ChunkIndexFetcher.MAX_BYTES,
+              ChunkIndexRecord.maxEncodedBytes(fingerprint.sizeBytes()));
       if (size <= 0 || size > maxBytes) {
         return Lookup.MISS;
       }

@@ -22,6 +22,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
+import io.kintsugi.rest.support.OriginTrustWarnings;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -162,6 +163,9 @@ public final class BucketResource {
                   .put("bytes", durability.bytes())
                   .put("at", ResponseEnvelope.time(durability.computedAt()))
                   .put("shared_devices", findSharedDevices(origins.result().origins()))
+                  .put(
+                      "warnings",
+                      OriginTrustWarnings.forPool(durability.buckets(), origins.result().origins()))
                   .put("buckets", buckets));
         });
   }
@@ -203,6 +207,7 @@ public final class BucketResource {
             .put("layout", toJson(durability.layout()))
             .put("objects", durability.objects())
             .put("bytes", durability.bytes())
+            .put("untagged_bytes", durability.untaggedBytes())
             .put("survives_losses", durability.survivesLosses())
             .put("survives_node_losses", durability.survivesNodeLosses())
             .put("survives_zone_losses", durability.survivesZoneLosses())

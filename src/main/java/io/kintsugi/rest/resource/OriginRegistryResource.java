@@ -22,6 +22,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
+import io.kintsugi.rest.support.OriginTrustWarnings;
 import io.kintsugi.rest.support.PoolJsonMapper;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -106,7 +107,11 @@ public final class OriginRegistryResource {
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
         .map(view ->
-            new RestResponse.Data(RestResponse.CREATED, PoolJsonMapper.toJson(view), Map.of()));
+            new RestResponse.Data(
+                RestResponse.CREATED,
+                PoolJsonMapper.toJson(view)
+                    .put("warning", OriginTrustWarnings.forNewOrigin(view.definition())),
+                Map.of()));
   }
 
   private static CreateOrigin readCreate(JsonFieldReader body) {

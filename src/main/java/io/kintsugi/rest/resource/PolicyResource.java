@@ -109,7 +109,8 @@ public final class PolicyResource {
         body.flag("heal_verification_required"),
         readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body),
-        body.longValue("throttle_mbps"));
+        body.longValue("throttle_mbps"),
+        body.flag("rewrite_untagged"));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
@@ -193,6 +194,7 @@ public final class PolicyResource {
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
             .put("throttle_mbps", policy.effectiveThrottleMbps())
+            .put("rewrite_untagged", policy.rewritesUntagged())
             .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))
             .put("auto_heal_enabled", policy.autoHealEnabled())

@@ -30,7 +30,8 @@ class OutagePolicyTest {
   private HealPolicy policy = policy(null);
 
   private static HealPolicy policy(@Nullable Long rebuildAfterMillis) {
-    return new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis, null);
+    return new HealPolicy(
+        1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis, null, null);
   }
 
   /// Runs one check and stores its decision as the catalog would.

@@ -56,7 +56,8 @@ class JournalForgeryTest {
       var bus = client.env().bus();
       bus.handle(
           OriginJournalContract.READ_JOURNAL.at("evil"),
-          request -> Future.succeededFuture(new JournalBytes(InlineBytes.of(content.apply(request)))));
+          request ->
+              Future.succeededFuture(new JournalBytes(InlineBytes.of(content.apply(request)))));
       return bus.registered();
     });
   }
@@ -73,7 +74,8 @@ class JournalForgeryTest {
             new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 5, 1),
             new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 9, 0),
             new RecordLocation("evil", CHANGES.fileName(), 0, piece.length, 5, 0))) {
-      assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other))).hasMessageContaining("no longer valid: evil");
+      assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other)))
+          .hasMessageContaining("no longer valid: evil");
     }
   }
 
@@ -96,7 +98,9 @@ class JournalForgeryTest {
       return bytes;
     });
     var file = new JournalFile(CHANGES.fileName(), 1L << 60);
-    var scanner = client.runOnContext(() -> new JournalFileScanner(client.env(), KEYS, "evil", CLUSTER, file, CHANGES).scan());
+    var scanner =
+        client.runOnContext(() ->
+            new JournalFileScanner(client.env(), KEYS, "evil", CLUSTER, file, CHANGES).scan());
     assertThat(scanner.rejection()).startsWith("evil");
     assertThat(scanner.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
   }
@@ -111,14 +115,21 @@ class JournalForgeryTest {
       origins.register(client.env());
       return client.env().bus().registered();
     });
-    var shard = new StoredShard("disk-a", InMemoryDisk.INCARNATION, StoragePaths.parse(unjournaled.name(0)).orElseThrow(), unjournaled.segment().shardBytes(), null);
+    var shard =
+        new StoredShard(
+            "disk-a",
+            InMemoryDisk.INCARNATION,
+            StoragePaths.parse(unjournaled.name(0)).orElseThrow(),
+            unjournaled.segment().shardBytes(),
+            null);
     var reader = new RecoveryFooterReader(client.env(), KEYS);
     assertThat(client.runOnContext(() -> reader.read(shard))).isPresent();
 
-    origins.readDelay = (_, _, _, _) -> {
-      origins.disk("disk-a").files.put(unjournaled.name(0), deleted.files().getFirst());
-      return Future.succeededFuture();
-    };
+    origins.readDelay =
+        (_, _, _, _) -> {
+          origins.disk("disk-a").files.put(unjournaled.name(0), deleted.files().getFirst());
+          return Future.succeededFuture();
+        };
     assertThat(client.runOnContext(() -> reader.read(shard))).isEmpty();
   }
 }

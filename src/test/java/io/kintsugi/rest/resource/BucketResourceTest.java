@@ -134,6 +134,11 @@ class BucketResourceTest extends RestFixture {
   }
 
   @Test
+  void durabilityDoesNotWarnAboutUnencryptedDataOnLocalOrigins() {
+    assertThat(client.get("/api/v1/durability").data().getJsonArray("warnings")).isEmpty();
+  }
+
+  @Test
   void ifMatchPreventsCreation() {
     stubs.fail(
         CatalogContract.UPDATE_BUCKET,

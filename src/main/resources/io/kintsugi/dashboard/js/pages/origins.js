@@ -34,6 +34,7 @@ function AddOriginDialog() {
       ${SETTINGS[kind].map(([name, label, example, required]) => html`
         <${Field} key=${kind + name} name=${name} label=${label} placeholder=${example} required=${required}
           half=${SETTINGS[kind].length > 1} type=${CREDENTIALS.includes(name) ? 'password' : 'text'} />`)}
+      ${kind !== 'local' && html`<div class="full alert alert-warning" role="note">Whoever operates this server can read unencrypted objects on it. Set a default encryption on your buckets.</div>`}
       <${Field} name="domain" label="Failure domain" help="Give origins that fail together the same domain. The default is the origin's name." />
     <//>`;
 }

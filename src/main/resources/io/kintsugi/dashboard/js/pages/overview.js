@@ -148,6 +148,7 @@ export function OverviewPage() {
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
     <${Verdict} durability=${durability} health=${health} />
+    ${durability.data?.warnings?.map((text) => html`<div class="alert alert-warning text-break" role="note">${text}</div>`)}
     <div class="stats">
       <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>
         <${Detail}>${durability.data && `${format.plural(durability.data.objects, 'object')} in ${format.plural(durability.data.buckets.length, 'bucket')}`}<//>
