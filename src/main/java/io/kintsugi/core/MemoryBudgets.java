@@ -15,7 +15,7 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes <= 512 * MIB;
   }
 
-  /// Request bodies in the gateways.
+  /// Request bodies and large REST responses in the gateways.
   public long uploadBytes() {
     return heapBytes / 4;
   }
@@ -29,9 +29,14 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / (isSmallHeap() ? 16 : 8);
   }
 
-  /// Unfinished S3 request heads and form fields, divided among the gateway instances.
+  /// Request heads, form fields and anonymous requests, divided among all listeners.
   public long requestHeadBytes() {
     return heapBytes / 16;
+  }
+
+  /// The client connections of all listeners. Each takes a few kilobytes that no budget counts.
+  public long maxConnections() {
+    return heapBytes / (32 * 1024);
   }
 
   /// REST block requests, divided among the gateway instances.

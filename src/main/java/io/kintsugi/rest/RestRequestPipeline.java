@@ -1,6 +1,7 @@
 package io.kintsugi.rest;
 
 import static io.kintsugi.rest.support.RestRequest.BODY_LIMIT_KEY;
+import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -17,9 +18,10 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ResponseBodyWriter;
-import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
+import io.kintsugi.web.connection.ConnectionLimiter;
+import io.kintsugi.web.connection.MonitoredRequest;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VertxException;
@@ -34,6 +36,7 @@ import io.vertx.ext.web.handler.BodyHandler;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.openapi.contract.Path;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -55,11 +58,20 @@ final class RestRequestPipeline {
   private static final int SERVER_ERROR = 500;
   private static final int HTTP2_INTERNAL_ERROR = 2;
 
-  /// Admits the `{}` that some clients always send. It is small because the public operations are
-  /// among those without a body, and anonymous callers must not be able to fill the heap.
+  /// Admits the `{}` that some clients always send.
   private static final long UNDECLARED_BODY_BYTES = 1_024;
 
-  static final int MAX_FILE_TRANSFERS = 256;
+  /// The limit for a public operation that does take a body.
+  private static final long ANONYMOUS_BODY_BYTES = 16 * 1_024;
+
+  /// A larger response reserves memory until the client has read it.
+  private static final int SMALL_RESPONSE_BYTES = 64 * 1_024;
+
+  /// A request whose body takes longer is authorized again, in case its credential was revoked.
+  private static final long RECHECK_AFTER_NANOS = Duration.ofSeconds(1).toNanos();
+
+  private static final String MONITORED_KEY = "monitored";
+  private static final String CHECKED_AT_KEY = "access.nanos";
 
   private static final ErrorResponse BADLY_ENCODED =
       ErrorResponse.of(
@@ -67,13 +79,13 @@ final class RestRequestPipeline {
 
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
-  private final StalledRequestLimiter fileTransfers =
-      new StalledRequestLimiter(
-          MAX_FILE_TRANSFERS, request -> request.response().ended() || request.response().closed());
+  private final ConnectionLimiter connections;
 
-  RestRequestPipeline(RuntimeEnvironment env, RestAccessControl accessControl) {
+  RestRequestPipeline(
+      RuntimeEnvironment env, RestAccessControl accessControl, ConnectionLimiter connections) {
     this.env = env;
     this.accessControl = accessControl;
+    this.connections = connections;
   }
 
   void onRequestStart(RoutingContext context) {
@@ -86,16 +98,7 @@ final class RestRequestPipeline {
       fail(context, BADLY_ENCODED);
       return;
     }
-    UploadLimiter.SHARED
-        .run(
-            UploadLimiter.bufferedBytes(context.request()),
-            () -> {
-              var ended = Promise.<Void>promise();
-              context.addEndHandler(_ -> ended.tryComplete());
-              context.next();
-              return ended.future();
-            })
-        .onFailure(cause -> failAndClose(context, ErrorResponse.of(cause)));
+    context.next();
   }
 
   /// Checked up front, because the router would log a decoding failure as a server error.
@@ -120,28 +123,65 @@ final class RestRequestPipeline {
         accessControl.clientOf(context).addressText());
   }
 
-  /// Limits concurrent downloads of static files, which need no credential.
-  void limitFileTransfers(RoutingContext context) {
-    var path = context.normalizedPath();
-    if (path.equals("/") || path.startsWith("/ui/") || path.startsWith("/docs/")) {
-      fileTransfers.admit(context.request());
-    }
-    context.next();
-  }
-
   /// Passes the request to the next stage if its caller may perform the operation.
   void checkAccess(RoutingContext context, ApiOperation operation) {
+    var monitored = MonitoredRequest.current(context.request().connection());
+    context.put(MONITORED_KEY, monitored).put(CHECKED_AT_KEY, env.nanos());
     var checked = accessControl.check(context, operation);
     if (!checked.isComplete()) {
       holdBody(context);
     }
     checked
         .onSuccess(_ -> {
+          if (context.get(RestRequest.PRINCIPAL_KEY) != null) {
+            monitored.onAuthenticated();
+          }
           if (!context.response().closed()) {
             context.next();
           }
         })
         .onFailure(cause -> fail(context, mapAndLogFailure(context, Map.of(), cause)));
+  }
+
+  /// Repeats the access check if the body was slow, so that a client cannot keep a request open and
+  /// complete it after losing the right to make it.
+  void recheckAccess(RoutingContext context, ApiOperation operation) {
+    long checkedAtNanos = requireNonNull(context.get(CHECKED_AT_KEY));
+    if (env.nanos() - checkedAtNanos < RECHECK_AFTER_NANOS) {
+      context.next();
+    } else {
+      checkAccess(context, operation);
+    }
+  }
+
+  /// Reserves the memory for the body of an authorized request, until the response has ended.
+  void reserveBody(RoutingContext context, RestRoute.BodyType bodyType) {
+    long sizeBytes = Math.min(declaredLength(context.request()), bodyType.limitBytes());
+    MonitoredRequest monitored = requireNonNull(context.get(MONITORED_KEY));
+    boolean streamed = bodyType == RestRoute.BodyType.STREAM;
+    UploadLimiter.SHARED
+        .run(
+            streamed ? Math.min(sizeBytes, UploadLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
+            () -> {
+              var ended = Promise.<Void>promise();
+              context.addEndHandler(_ -> ended.tryComplete());
+              monitored.onBodyReserved(streamed ? Long.MAX_VALUE : sizeBytes);
+              context.next();
+              return ended.future();
+            })
+        .onFailure(cause -> rejectBeforeBody(context, KintsugiException.from(cause)));
+  }
+
+  /// Returns `Long.MAX_VALUE` if the request may have a body of unknown length.
+  private static long declaredLength(HttpServerRequest request) {
+    var length = request.getHeader(HttpHeaders.CONTENT_LENGTH);
+    if (length != null) {
+      return length.matches("\\d{1,18}") ? Long.parseLong(length) : Long.MAX_VALUE;
+    }
+    return request.version() == HttpVersion.HTTP_2
+            || request.headers().contains(HttpHeaders.TRANSFER_ENCODING)
+        ? Long.MAX_VALUE
+        : 0;
   }
 
   /// Pauses the body until a later stage reads it or the response ends.
@@ -158,13 +198,27 @@ final class RestRequestPipeline {
   }
 
   void rejectBeforeBody(RoutingContext context, KintsugiException failure) {
+    connections.onRequestFailed(failure);
     failAndClose(context, ErrorResponse.of(failure));
   }
 
   /// Buffers a JSON or binary body, up to the limit of its type.
   void readBody(RoutingContext context, ApiOperation operation, RestRoute.BodyType bodyType) {
-    long limitBytes = operation.declaresBody() ? bodyType.limitBytes() : UNDECLARED_BODY_BYTES;
+    long limitBytes =
+        !operation.declaresBody()
+            ? UNDECLARED_BODY_BYTES
+            : operation.isPublic() ? ANONYMOUS_BODY_BYTES : bodyType.limitBytes();
     context.put(BODY_LIMIT_KEY, limitBytes);
+    if (operation.isPublic() && !operation.declaresBody()) {
+      // Nothing waits for a body that an anonymous client may never send.
+      long length = declaredLength(context.request());
+      if (length > limitBytes && length != Long.MAX_VALUE) {
+        context.fail(TOO_LARGE);
+      } else {
+        context.next();
+      }
+      return;
+    }
     // BodyHandler would decode a form, which is curl's default content type.
     var headers = context.request().headers();
     var type = headers.get(HttpHeaders.CONTENT_TYPE);
@@ -199,6 +253,7 @@ final class RestRequestPipeline {
     accessControl
         .runAudited(context, operation, () -> invokeHandler(route, request))
         .onSuccess(reply -> send(context, reply))
+        .onFailure(connections::onRequestFailed)
         .onFailure(cause ->
             failDispatch(context, route, mapAndLogFailure(context, request.logContext(), cause)));
   }
@@ -326,11 +381,11 @@ final class RestRequestPipeline {
       case RestResponse.Upgraded _ -> {}
       case RestResponse.Data(_, var data, var headers) -> {
         headers.forEach(response::putHeader);
-        end(response, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
+        sendBody(context, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
       }
-      case RestResponse.RawJson(_, var body) -> end(response, JSON, body.toBuffer());
+      case RestResponse.RawJson(_, var body) -> sendBody(context, JSON, body.toBuffer());
       case RestResponse.EncodedJson(_, var body) -> end(response, JSON, body);
-      case RestResponse.Text(_, var type, var text) -> end(response, type, Buffer.buffer(text));
+      case RestResponse.Text(_, var type, var text) -> sendBody(context, type, Buffer.buffer(text));
       case RestResponse.File(_, var type, var path) ->
           response
               .putHeader(HttpHeaders.CONTENT_TYPE, type)
@@ -342,7 +397,7 @@ final class RestRequestPipeline {
               });
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
-        end(response, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);
+        sendBody(context, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);
       }
       case RestResponse.Stream(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
@@ -362,6 +417,32 @@ final class RestRequestPipeline {
             });
       }
     }
+  }
+
+  /// Ends a large response only when the socket has taken its body, so that the request keeps its
+  /// reservations until then.
+  private void sendBody(RoutingContext context, String type, @Nullable Buffer body) {
+    var response = context.response();
+    if (body == null || body.length() <= SMALL_RESPONSE_BYTES) {
+      end(response, type, body);
+      return;
+    }
+    UploadLimiter.SHARED
+        .runUrgent(
+            body.length(),
+            () ->
+                response
+                    .putHeader(HttpHeaders.CONTENT_TYPE, type)
+                    .putHeader(HttpHeaders.CONTENT_LENGTH, Integer.toString(body.length()))
+                    .putHeader("Cache-Control", "no-store")
+                    .write(body)
+                    .compose(_ -> response.end()))
+        .onFailure(cause -> {
+          if (!response.headWritten()) {
+            connections.onRequestFailed(cause);
+            fail(context, ErrorResponse.of(cause));
+          }
+        });
   }
 
   /// HTTP/2 resets only this stream, because other requests share the connection.

@@ -45,6 +45,8 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
+import io.kintsugi.web.connection.ConnectionLimiter;
+import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
@@ -66,7 +68,6 @@ import org.slf4j.LoggerFactory;
 public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
   private static final int DEFAULT_PORT = 9_000;
-  private static final int IDLE_SECONDS = 120;
 
   @Override
   public Future<?> start() {
@@ -162,7 +163,16 @@ public final class RestVerticle extends VerticleBase {
     var accessControl =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "rest"), contract.operations());
-    var pipeline = new RestRequestPipeline(env, accessControl);
+    var options =
+        EventGateway.configure(new HttpServerOptions())
+            .setMetricsName("rest")
+            .setHandle100ContinueAutomatically(true);
+    var connections =
+        ConnectionLimiter.monitored(
+            env,
+            options.getHttp1Config(),
+            ListenerShare.REST.limits(config(), context.getInstanceCount()));
+    var pipeline = new RestRequestPipeline(env, accessControl, connections);
     var events = new EventGateway(vertx, env, authenticator, config());
     var routes = new ArrayList<>(resources);
     routes.addAll(new SessionResource(authenticator, version).routes());
@@ -170,13 +180,9 @@ public final class RestVerticle extends VerticleBase {
     var router = router(env, pipeline, contract, routes);
     events.start(router);
     DashboardAssets.mount(router);
-    var options =
-        EventGateway.configure(new HttpServerOptions())
-            .setMetricsName("rest")
-            .setIdleTimeout(IDLE_SECONDS)
-            .setHandle100ContinueAutomatically(true);
     return new HttpListeners(
             vertx, options, hosts, "--http-port", router, pipeline::onInvalidRequest)
+        .limitedBy(connections)
         .listen("rest", config().getInteger("port", DEFAULT_PORT));
   }
 
@@ -194,19 +200,21 @@ public final class RestVerticle extends VerticleBase {
         new BlockMemoryLimiter(
             env, config().getLong("blockBudgetBytes", shareBytes), pipeline::rejectBeforeBody);
     var builder =
-        RouterBuilder.create(vertx, contract.routing())
-            .rootHandler(pipeline::onRequestStart)
-            .rootHandler(pipeline::limitFileTransfers);
+        RouterBuilder.create(vertx, contract.routing()).rootHandler(pipeline::onRequestStart);
     bind(contract, routes)
         .forEach((operation, route) -> {
           var stages = Objects.requireNonNull(builder.getRoute(operation.id()));
           stages.setDoSecurity(false).setDoValidation(false);
           stages.addHandler(context -> pipeline.checkAccess(context, operation));
+          if (operation.declaresBody() && !operation.isPublic()) {
+            stages.addHandler(context -> pipeline.reserveBody(context, route.bodyType()));
+          }
           if (route.bodyType() == RestRoute.BodyType.BYTES) {
             stages.addHandler(memoryLimiter::admit);
           }
           if (route.bodyType() != RestRoute.BodyType.STREAM) {
             stages.addHandler(context -> pipeline.readBody(context, operation, route.bodyType()));
+            stages.addHandler(context -> pipeline.recheckAccess(context, operation));
           }
           stages.addHandler(context -> pipeline.dispatch(context, operation, route));
         });

@@ -1,7 +1,7 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.web.TrustedProxies;
+import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
@@ -60,8 +60,8 @@ record S3GatewayConfig(
         json.getString("secretFile"),
         json.getString("secretKey"),
         json.getString("region", "us-east-1"),
-        json.getInteger("maxConnections", 10_000),
-        json.getLong("requestMemoryBytes", MemoryBudgets.PROCESS.requestHeadBytes()),
+        json.getInteger("maxConnections", ListenerShare.S3.defaultMaxConnections()),
+        json.getLong("requestMemoryBytes", ListenerShare.S3.requestMemoryBytes()),
         Path.of(json.getString("spoolDirectory", System.getProperty("java.io.tmpdir"))),
         json.getLong("idleMillis", 60_000L),
         json.getLong("keepAliveMillis", 10_000L),

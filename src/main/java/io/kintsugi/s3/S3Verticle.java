@@ -1,19 +1,18 @@
 package io.kintsugi.s3;
 
-import com.sun.management.UnixOperatingSystemMXBean;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.connection.ConnectionLimiter;
+import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
 import io.vertx.core.ThreadingModel;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
-import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -48,7 +47,7 @@ public final class S3Verticle extends VerticleBase {
     var configuredKey =
         config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
     var connections =
-        new ConnectionLimiter(env, options().getHttp1Config(), connectionLimits(config));
+        ConnectionLimiter.reported(env, options().getHttp1Config(), connectionLimits(config));
     var dispatcher =
         new S3RequestDispatcher(
             vertx,
@@ -64,22 +63,16 @@ public final class S3Verticle extends VerticleBase {
             "--s3-port",
             dispatcher::onRequest,
             HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
-        .onConnect(connections::onConnection)
+        .limitedBy(connections)
         .listen("s3", config.port());
   }
 
-  /// Divides the limits of the node among the instances. Clients get at most half of the file
-  /// descriptors, so that origins and the database can still be opened.
   private ConnectionLimiter.Limits connectionLimits(S3GatewayConfig config) {
-    long maxConnections = config.maxConnections();
-    if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system) {
-      maxConnections = Math.min(maxConnections, system.getMaxFileDescriptorCount() / 2);
-    }
-    int instances = context.getInstanceCount();
-    return new ConnectionLimiter.Limits(
-        (int) Math.ceilDiv(maxConnections, instances),
-        config.requestMemoryBytes() / instances,
-        Duration.ofMillis(config.idleMillis()));
+    return ListenerShare.S3.limits(
+        config.maxConnections(),
+        config.requestMemoryBytes(),
+        Duration.ofMillis(config.idleMillis()),
+        context.getInstanceCount());
   }
 
   private Future<String> loadSecret(S3GatewayConfig config) {

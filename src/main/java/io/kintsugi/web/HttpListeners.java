@@ -2,11 +2,11 @@ package io.kintsugi.web;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.web.connection.ConnectionLimiter;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
-import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
@@ -16,6 +16,7 @@ import io.vertx.core.net.impl.ConnectionBase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,7 +37,7 @@ public final class HttpListeners {
   private final String portOption;
   private final Handler<HttpServerRequest> handler;
   private final Handler<HttpServerRequest> invalidRequestHandler;
-  private Handler<HttpConnection> connectionHandler = _ -> {};
+  private @Nullable ConnectionLimiter limiter;
 
   /// @param portOption the command-line option to suggest if the port is in use
   public HttpListeners(
@@ -54,8 +55,8 @@ public final class HttpListeners {
     this.invalidRequestHandler = invalidRequestHandler;
   }
 
-  public HttpListeners onConnect(Handler<HttpConnection> handler) {
-    connectionHandler = handler;
+  public HttpListeners limitedBy(ConnectionLimiter connections) {
+    limiter = connections;
     return this;
   }
 
@@ -120,10 +121,15 @@ public final class HttpListeners {
   }
 
   private Future<Integer> bind(String host, int port, List<HttpServer> servers) {
+    watchPort(port);
     return vertx
         .createHttpServer(options)
-        .connectionHandler(connectionHandler)
-        .requestHandler(this::onRequest)
+        .connectionHandler(limiter == null ? null : limiter::onConnection)
+        .requestHandler(request -> {
+          if (limiter == null || limiter.admit(request)) {
+            onRequest(request);
+          }
+        })
         .invalidRequestHandler(invalidRequestHandler)
         .listen(
             port < 0
@@ -131,6 +137,7 @@ public final class HttpListeners {
                 : SocketAddress.inetSocketAddress(port, host))
         .map(server -> {
           servers.add(server);
+          watchPort(server.actualPort());
           return server.actualPort();
         })
         .recover(cause -> {
@@ -145,6 +152,13 @@ public final class HttpListeners {
           LOG.info("Skipping unavailable listen address: address={}", host);
           return Future.succeededFuture(port);
         });
+  }
+
+  /// A fixed port is watched before it is bound; an ephemeral one is unknown to clients until then.
+  private void watchPort(int port) {
+    if (limiter != null && port > 0) {
+      limiter.watchPort(port);
+    }
   }
 
   /// Delays a pipelined HTTP/1 request until the client has read the earlier responses. Otherwise a

@@ -19,7 +19,7 @@ public final class UploadLimiter {
   public static final UploadLimiter SHARED = new UploadLimiter(MemoryBudgets.PROCESS.uploadBytes());
 
   /// The most that the server's queue and the gateway's buffer hold of a streamed body.
-  private static final long MAX_BUFFERED_BYTES = 3L << 20;
+  public static final long MAX_BUFFERED_BYTES = 3L << 20;
 
   private static final long MAX_SMALL_BYTES = 256L << 10;
 
@@ -51,10 +51,19 @@ public final class UploadLimiter {
   ///
   /// @return the operation's result, or UNAVAILABLE with the reason SLOW_DOWN if it does not fit
   public <T> Future<T> run(long costBytes, Supplier<Future<T>> operation) {
+    return run(costBytes, costBytes <= MAX_SMALL_BYTES, operation);
+  }
+
+  /// Like [#run], but may use the reserve of small uploads, so that large ones cannot block it.
+  public <T> Future<T> runUrgent(long costBytes, Supplier<Future<T>> operation) {
+    return run(costBytes, true, operation);
+  }
+
+  private <T> Future<T> run(long costBytes, boolean urgent, Supplier<Future<T>> operation) {
     if (costBytes == 0) {
       return Future.succeededFuture().compose(_ -> operation.get());
     }
-    long reservedBytes = costBytes <= MAX_SMALL_BYTES ? 0 : budgetBytes / SMALL_RESERVE_DIVISOR;
+    long reservedBytes = urgent ? 0 : budgetBytes / SMALL_RESERVE_DIVISOR;
     Future<T> result =
         usedBytes.addAndGet(costBytes) > budgetBytes - reservedBytes
             ? Future.failedFuture(

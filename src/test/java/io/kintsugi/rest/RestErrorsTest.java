@@ -1,7 +1,6 @@
 package io.kintsugi.rest;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import io.kintsugi.contract.HealContract;
@@ -12,17 +11,10 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
-import io.vertx.core.http.Http2Settings;
-import io.vertx.core.http.HttpClientOptions;
-import io.vertx.core.http.HttpClientRequest;
-import io.vertx.core.http.HttpMethod;
-import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.PoolOptions;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpClient;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
@@ -349,31 +341,6 @@ class RestErrorsTest extends RestFixture {
   void operationWithoutBodyDoesNotBufferALargeOne() {
     assertError(client.call("GET", "/livez", " ".repeat(2_000)), 413, "INVALID_REQUEST");
     assertThat(client.call("POST", "/admin/system/stop", "{}").status()).isEqualTo(200);
-  }
-
-  @Test
-  void stalledDownloadsOfStaticFilesAreLimited() {
-    var http =
-        vertx.createHttpClient(
-            new HttpClientOptions()
-                .setProtocolVersion(HttpVersion.HTTP_2)
-                .setHttp2ClearTextUpgrade(false)
-                .setInitialSettings(new Http2Settings().setInitialWindowSize(0)),
-            new PoolOptions().setHttp2MaxSize(4));
-    var resets = new AtomicInteger();
-    int excess = 5;
-    for (int i = 0; i < RestRequestPipeline.MAX_FILE_TRANSFERS + excess; i++) {
-      http.request(HttpMethod.GET, port, "127.0.0.1", "/docs/swagger-ui-bundle.js")
-          .compose(HttpClientRequest::send)
-          .await()
-          .exceptionHandler(_ -> resets.incrementAndGet());
-    }
-
-    await().until(() -> resets.get() >= excess);
-    try (var other = RestTestClient.http2(port)) {
-      assertThat(other.get("/docs/swagger-ui.css").status()).isEqualTo(200);
-    }
-    http.close().await();
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.kintsugi.contract.access.Permission;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.web.auth.RateLimitClass;
 import io.kintsugi.web.auth.TokenAuthenticator;
+import io.kintsugi.web.connection.MonitoredRequest;
 import io.netty.channel.Channel;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -85,11 +86,13 @@ final class SockJsEventBridge {
   private void authorize(RoutingContext context) {
     context.put(RestRequest.BODY_LIMIT_KEY, (long) EventGateway.MAX_MESSAGE_BYTES);
     var request = context.request().pause();
+    var monitored = MonitoredRequest.current(request.connection());
     authenticator
         .authenticate(request)
         .compose(principal ->
             authenticator.authorize(principal, Permission.MONITORING_READ, RateLimitClass.ADMIN))
         .map(_ -> new Handshake(EventClient.channelOf(request), admission.admit(request)))
+        .onSuccess(_ -> monitored.onAuthenticated())
         .andThen(_ -> request.resume())
         .onSuccess(handshake -> context.put(HANDSHAKE_KEY, handshake).next())
         .onFailure(context::fail);

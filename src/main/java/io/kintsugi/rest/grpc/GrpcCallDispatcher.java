@@ -28,6 +28,7 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
+import io.kintsugi.web.connection.MonitoredRequest;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.Promise;
@@ -130,13 +131,23 @@ final class GrpcCallDispatcher {
     var requestId = TraceContext.newId();
     TraceContext.set(requestId);
     call.response().headers().set(REQUEST_ID, requestId);
+    var monitored = MonitoredRequest.current(call.connection());
     var message = readMessage(call);
+    call.pause();
     authenticate(call)
-        .compose(principal ->
-            access
-                .authorize(callerOf(call, principal, ""), operation)
-                .compose(_ -> message)
-                .map(received -> toRequest(received, operation, route, principal)))
+        .compose(principal -> access.authorize(callerOf(call, principal, ""), operation))
+        .onSuccess(_ -> {
+          monitored.onAuthenticated();
+          call.resume();
+        })
+        .compose(_ -> message)
+        // The token may have been revoked while the client held back the message.
+        .compose(received ->
+            authenticate(call)
+                .map(principal -> {
+                  access.requirePermission(principal, operation);
+                  return toRequest(received, operation, route, principal);
+                }))
         .compose(request ->
             method.getName().equals(WATCH_SCAN)
                 ? watchScan(call, operation, request.taskId())
@@ -150,7 +161,9 @@ final class GrpcCallDispatcher {
   /// Runs `handler` for any valid token. No message of the call is delivered before that.
   void runAuthenticated(GrpcServerRequest<?, ?> call, Runnable handler) {
     call.pause();
+    var monitored = MonitoredRequest.current(call.connection());
     authenticate(call)
+        .onSuccess(_ -> monitored.onAuthenticated())
         .onSuccess(_ -> handler.run())
         .onFailure(cause -> fail(call, TraceContext.newId(), cause))
         .onComplete(_ -> call.resume());

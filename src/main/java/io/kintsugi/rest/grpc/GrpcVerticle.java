@@ -5,8 +5,9 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.proto.AdminProto;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.web.HttpListeners;
-import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.auth.TokenAuthenticator;
+import io.kintsugi.web.connection.ConnectionLimiter;
+import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
@@ -26,14 +27,11 @@ import org.slf4j.LoggerFactory;
 /// The protobuf classes are loaded on the first call, so that they do not delay the node's start.
 public final class GrpcVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(GrpcVerticle.class);
-  private static final int IDLE_SECONDS = 120;
   private static final int SERVER_ERROR = 500;
 
-  /// Bounds the memory of partly received messages.
-  static final int MAX_INCOMPLETE_REQUESTS = 128;
+  /// The largest request is a list of retention rules.
+  private static final long MAX_MESSAGE_BYTES = 256 * 1024;
 
-  private final StalledRequestLimiter incompleteRequests =
-      new StalledRequestLimiter(MAX_INCOMPLETE_REQUESTS, HttpServerRequest::isEnded);
   private @Nullable GrpcServer server;
 
   @Override
@@ -44,15 +42,22 @@ public final class GrpcVerticle extends VerticleBase {
         config().getJsonArray("hosts", JsonArray.of("127.0.0.1")).stream()
             .map(String.class::cast)
             .toList();
+    var options = new HttpServerOptions().setMetricsName("grpc");
+    var connections =
+        ConnectionLimiter.monitored(
+            env,
+            options.getHttp1Config(),
+            ListenerShare.GRPC.limits(config(), context.getInstanceCount()));
     return ApiContract.load(vertx)
         .compose(contract ->
             new HttpListeners(
                     vertx,
-                    new HttpServerOptions().setMetricsName("grpc").setIdleTimeout(IDLE_SECONDS),
+                    options,
                     hosts,
                     "--grpc-port",
                     request -> handle(request, env, authenticator, contract),
                     HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
+                .limitedBy(connections)
                 .listen("grpc", config().getInteger("port", 0)))
         .onSuccess(port -> LOG.info("gRPC API listening: port={} hosts={}", port, hosts));
   }
@@ -62,7 +67,6 @@ public final class GrpcVerticle extends VerticleBase {
       RuntimeEnvironment env,
       TokenAuthenticator authenticator,
       ApiContract contract) {
-    incompleteRequests.admit(request);
     var encoding = request.getHeader("grpc-encoding");
     if (encoding != null && !encoding.equals("identity")) {
       rejectCompression(request);
@@ -102,7 +106,10 @@ public final class GrpcVerticle extends VerticleBase {
   /// gRPC-Web and transcoding are off: browsers use the REST API, which checks their origin.
   private GrpcServer createServer(
       RuntimeEnvironment env, TokenAuthenticator authenticator, ApiContract contract) {
-    var options = new GrpcServerOptions().removeEnabledFormat(WireFormat.JSON);
+    var options =
+        new GrpcServerOptions()
+            .setMaxMessageSize(MAX_MESSAGE_BYTES)
+            .removeEnabledFormat(WireFormat.JSON);
     for (var protocol : GrpcProtocol.values()) {
       if (protocol != GrpcProtocol.HTTP_2) {
         options.removeEnabledProtocol(protocol);

@@ -1,8 +1,12 @@
 package io.kintsugi.web.connection;
 
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.impl.tcp.Http1xOrH2CHandler;
 import io.vertx.core.net.impl.ConnectionBase;
 
 /// Operations on the Netty channel of a connection that the public Vert.x API does not offer.
@@ -19,23 +23,54 @@ public final class ChannelAccess {
     }
   }
 
-  /// Replaces the HTTP/1 decoder of a connection that has not received anything yet.
-  static void replaceRequestDecoder(HttpConnection connection, HttpRequestDecoder decoder) {
-    var pipeline = ((ConnectionBase) connection).channelHandlerContext().pipeline();
-    pipeline.replace(HttpRequestDecoder.class, "httpDecoder", decoder);
+  static Channel channel(HttpConnection connection) {
+    return ((ConnectionBase) connection).channel();
   }
 
-  /// Returns the bytes not yet written to the socket. It forces a flush, because the kernel signals
-  /// writability only when a third of its buffer, possibly megabytes, is free.
-  static long pendingWriteBytes(HttpConnection connection) {
-    if (!(connection instanceof ConnectionBase base)) {
-      return 0;
+  /// Closes a channel in any state. It says goodbye (GOAWAY, close_notify) only if the client has
+  /// read everything, because that would otherwise keep the socket open.
+  static void close(Channel channel) {
+    var first = channel.pipeline().firstContext();
+    var _ = first == null || pendingWriteBytes(channel) == 0 ? channel.close() : first.close();
+  }
+
+  /// Runs `task` as soon as a cleartext port that also speaks HTTP/2 has chosen the protocol, and
+  /// before it decodes anything. Does nothing on other ports.
+  static void afterProtocolDetection(Channel channel, Runnable task) {
+    var detector = channel.pipeline().context(Http1xOrH2CHandler.class);
+    if (detector == null) {
+      return;
     }
-    var channel = base.channelHandlerContext().channel().unsafe();
-    if (channel instanceof NioUnsafe nio) {
+    var trigger =
+        new ChannelInboundHandlerAdapter() {
+          @Override
+          public void channelRead(ChannelHandlerContext context, Object message) {
+            task.run();
+            context.fireChannelRead(message);
+            if (!context.isRemoved()) {
+              context.pipeline().remove(this);
+            }
+          }
+        };
+    channel.pipeline().addAfter(detector.name(), null, trigger);
+  }
+
+  /// Replaces the HTTP/1 decoder of a connection that has not decoded anything yet.
+  static void replaceRequestDecoder(Channel channel, HttpRequestDecoder decoder) {
+    channel.pipeline().replace(HttpRequestDecoder.class, "httpDecoder", decoder);
+  }
+
+  /// Writes what the socket accepts now. The kernel signals writability only when a third of its
+  /// buffer, possibly megabytes, is free.
+  static void forceFlush(Channel channel) {
+    if (channel.unsafe() instanceof NioUnsafe nio) {
       nio.forceFlush();
     }
-    var outbound = channel.outboundBuffer();
+  }
+
+  /// Returns the bytes not yet written to the socket. The result is negative during `sendfile`.
+  static long pendingWriteBytes(Channel channel) {
+    var outbound = channel.unsafe().outboundBuffer();
     return outbound == null ? 0 : outbound.totalPendingWriteBytes() - outbound.currentProgress();
   }
 }

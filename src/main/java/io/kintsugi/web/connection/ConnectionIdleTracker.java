@@ -1,20 +1,24 @@
 package io.kintsugi.web.connection;
 
 import io.kintsugi.core.RuntimeEnvironment;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.vertx.core.http.Http1ServerConfig;
-import io.vertx.core.http.HttpConnection;
-import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /// Tracks how long one connection has kept the server waiting, and how much memory its requests
 /// hold. The timers run only while the server is waiting for the client.
 public final class ConnectionIdleTracker {
   /// A transfer that is slower than 16 KiB/s falls behind; see [#lagNanos].
-  private static final long NANOS_PER_EXPECTED_BYTE = 1_000_000_000 / (16 * 1024);
+  static final long NANOS_PER_EXPECTED_BYTE = 1_000_000_000 / (16 * 1024);
 
   private final RuntimeEnvironment env;
-  private final HttpConnection connection;
-  private final LongConsumer onHeldBytesAdded;
-  private final MeteredRequestDecoder decoder;
+  private final Channel channel;
+  private final ConnectionLimiter limiter;
+  private @Nullable MeteredRequestDecoder decoder;
+  private @Nullable ConnectionMonitor monitor;
+  private int openFiles;
   private Runnable onIdle;
   private boolean serverBusy;
   private boolean closed;
@@ -26,26 +30,74 @@ public final class ConnectionIdleTracker {
   private long headBytes;
   private long bodyBytes;
 
-  /// @param onHeldBytesAdded receives every change of [#heldBytes], which may be negative
-  ConnectionIdleTracker(
-      RuntimeEnvironment env,
-      HttpConnection connection,
-      Http1ServerConfig http,
-      LongConsumer onHeldBytesAdded) {
+  ConnectionIdleTracker(RuntimeEnvironment env, Channel channel, ConnectionLimiter limiter) {
     this.env = env;
-    this.connection = connection;
-    this.onHeldBytesAdded = onHeldBytesAdded;
-    decoder = new MeteredRequestDecoder(http, bytes -> setHeldBytes(bytes, bodyBytes));
-    ChannelAccess.replaceRequestDecoder(connection, decoder);
+    this.channel = channel;
+    this.limiter = limiter;
     onIdle = this::close;
     restart();
   }
 
+  void startMonitor() {
+    monitor = new ConnectionMonitor(env, channel, this);
+    channel.pipeline().addFirst(monitor);
+  }
+
+  /// Starts to count the memory of request heads, once the pipeline shows which protocol is used.
+  void onProtocolChosen(Http1ServerConfig http) {
+    var pipeline = channel.pipeline();
+    var http2 = pipeline.get(Http2ConnectionHandler.class);
+    if (closed) {
+      return;
+    }
+    if (http2 != null && monitor != null) {
+      decoder = null;
+      setHeldBytes(0, bodyBytes);
+      monitor.onHttp2(http2);
+    } else if (decoder == null && pipeline.get(HttpRequestDecoder.class) != null) {
+      decoder = new MeteredRequestDecoder(http, this::setHeadBytes, this::onBodyChunk);
+      ChannelAccess.replaceRequestDecoder(channel, decoder);
+    }
+  }
+
+  /// The decoder still reports the end of a request that has upgraded to HTTP/2.
+  private void setHeadBytes(long bytes) {
+    if (decoder != null) {
+      setHeldBytes(bytes, bodyBytes);
+    }
+  }
+
+  private void onBodyChunk(int sizeBytes) {
+    if (monitor != null) {
+      monitor.onBodyChunk(0, sizeBytes);
+    }
+  }
+
+  @Nullable ConnectionMonitor monitor() {
+    return monitor;
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
   void close() {
+    if (closed) {
+      return;
+    }
     setHeldBytes(0, 0);
+    setOpenFiles(0);
     closed = true;
-    decoder.discard();
-    ChannelAccess.forceClose(connection);
+    limiter.remove(this);
+    if (decoder != null) {
+      decoder.discard();
+    }
+    if (channel.isOpen()) {
+      ChannelAccess.close(channel);
+      if (monitor != null) {
+        monitor.discard();
+      }
+    }
   }
 
   void onRequestStarted() {
@@ -58,7 +110,33 @@ public final class ConnectionIdleTracker {
   public void onResponseEnded() {
     activeRequests--;
     setBufferedBodyBytes(0);
-    decoder.onResponseEnded();
+    onHeadAnswered();
+  }
+
+  void onHeadAnswered() {
+    if (decoder != null) {
+      decoder.onResponseEnded();
+    }
+  }
+
+  /// Applies a sample of the [ConnectionMonitor].
+  ///
+  /// @param transfers the requests that hold memory of other budgets while they wait
+  void setWaitingForClient(boolean waiting, int transfers) {
+    activeRequests = transfers;
+    if (!waiting) {
+      suspend();
+    } else if (serverBusy) {
+      resume();
+    }
+  }
+
+  void setOpenFiles(int count) {
+    int added = count - openFiles;
+    if (!closed && added != 0) {
+      openFiles = count;
+      limiter.addDescriptors(added);
+    }
   }
 
   /// Suspends the timers while the server is working.
@@ -99,7 +177,7 @@ public final class ConnectionIdleTracker {
     if (!closed && addedBytes != 0) {
       headBytes = newHeadBytes;
       bodyBytes = newBodyBytes;
-      onHeldBytesAdded.accept(addedBytes);
+      limiter.addHeldBytes(addedBytes);
     }
   }
 
@@ -127,8 +205,11 @@ public final class ConnectionIdleTracker {
   }
 
   void checkIdle(long nowNanos, long idleNanos) {
-    long pendingBytes = ChannelAccess.pendingWriteBytes(connection);
-    if (pendingBytes != pendingWriteBytes) {
+    ChannelAccess.forceFlush(channel);
+    long pendingBytes = ChannelAccess.pendingWriteBytes(channel);
+    if (monitor != null) {
+      monitor.checkDeadlines(nowNanos);
+    } else if (pendingBytes != pendingWriteBytes) {
       // A client that reads its response slowly is not idle.
       recordProgress(Math.max(0, pendingWriteBytes - pendingBytes));
       pendingWriteBytes = pendingBytes;

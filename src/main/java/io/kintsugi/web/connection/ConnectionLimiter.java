@@ -4,12 +4,16 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.util.AttributeKey;
 import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Set;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -25,43 +29,107 @@ public final class ConnectionLimiter {
   private static final long MAX_CONTENDED_LAG_NANOS = Duration.ofSeconds(5).toNanos();
 
   /// Added to every lag, so that a connection that has only just begun to hold memory has a cost.
-  private static final double BASE_LAG_NANOS = 1e9;
+  private static final double BASE_LAG_NANOS = 1e8;
+
+  /// Replaces the lag while the server works for the client. Such a connection is closed only if it
+  /// holds many times as much as every other.
+  private static final double BUSY_LAG_NANOS = BASE_LAG_NANOS / 16;
+
+  private static final AttributeKey<ConnectionIdleTracker> TRACKER =
+      AttributeKey.valueOf("kintsugi.tracker");
 
   /// The limits of one gateway instance.
   ///
-  /// @param maxHeldBytes the memory for request heads and buffered bodies
+  /// @param maxConnections includes the files that anonymous requests may have open
+  /// @param maxHeldBytes the memory for request heads, and for bodies that no other budget covers
   public record Limits(int maxConnections, long maxHeldBytes, Duration idleTimeout) {}
 
   private final RuntimeEnvironment env;
   private final Http1ServerConfig http;
   private final Limits limits;
-  private final Map<HttpConnection, ConnectionIdleTracker> connections = new HashMap<>();
+  private final boolean monitored;
+  private final Set<ConnectionIdleTracker> connections = new HashSet<>();
   private long heldBytes;
+  private int descriptors;
   private boolean contentionReported;
 
-  public ConnectionLimiter(RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
+  private ConnectionLimiter(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits, boolean monitored) {
     this.env = env;
     this.http = http;
     this.limits = limits;
+    this.monitored = monitored;
     env.every(IDLE_CHECK_INTERVAL, this::checkIdleConnections);
     env.bus().subscribe(ObjectContract.MEMORY_CONTENDED, _ -> timeOutSlowTransfers());
   }
 
+  /// For an HTTP/1 gateway that calls [#onRequest] and reports its progress to the tracker.
+  public static ConnectionLimiter reported(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
+    return new ConnectionLimiter(env, http, limits, false);
+  }
+
+  /// For a gateway that only describes its requests through [MonitoredRequest].
+  public static ConnectionLimiter monitored(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
+    return new ConnectionLimiter(env, http, limits, true);
+  }
+
+  /// Counts the sockets of a port from the moment they are accepted.
+  public void watchPort(int port) {
+    AcceptHookTransport.register(
+        port,
+        channel -> {
+          var tracker = track(channel);
+          ChannelAccess.afterProtocolDetection(
+              channel,
+              () -> {
+                // HTTP/2 can be monitored only after its first settings.
+                if (channel.pipeline().get(HttpRequestDecoder.class) != null) {
+                  tracker.onProtocolChosen(http);
+                }
+              });
+        });
+  }
+
   public void onConnection(HttpConnection connection) {
-    connections.put(
-        connection, new ConnectionIdleTracker(env, connection, http, this::addHeldBytes));
-    connection.closeHandler(_ -> close(connection));
-    if (connections.size() > limits.maxConnections()) {
-      closeCostliest(_ -> 1);
+    track(ChannelAccess.channel(connection)).onProtocolChosen(http);
+  }
+
+  private ConnectionIdleTracker track(Channel channel) {
+    var known = channel.attr(TRACKER).get();
+    if (known != null) {
+      return known;
     }
+    var tracker = new ConnectionIdleTracker(env, channel, this);
+    channel.attr(TRACKER).set(tracker);
+    if (monitored) {
+      tracker.startMonitor();
+    }
+    connections.add(tracker);
+    addDescriptors(1);
+    var _ = channel.closeFuture().addListener(_ -> tracker.close());
+    return tracker;
+  }
+
+  /// Counts a request on a monitored connection. Returns false if the connection has been closed,
+  /// possibly because of this request.
+  public boolean admit(HttpServerRequest request) {
+    var tracker = track(ChannelAccess.channel(request.connection()));
+    var monitor = tracker.monitor();
+    if (monitor != null && !tracker.isClosed()) {
+      monitor.onRequest(request);
+    }
+    return !tracker.isClosed();
   }
 
   /// Returns null if the connection has been closed.
   public @Nullable ConnectionIdleTracker onRequest(HttpConnection connection) {
-    var tracker = connections.get(connection);
-    if (tracker != null) {
-      tracker.onRequestStarted();
+    var tracker = track(ChannelAccess.channel(connection));
+    if (tracker.isClosed()) {
+      return null;
     }
+    tracker.onRequestStarted();
     return tracker;
   }
 
@@ -77,7 +145,7 @@ public final class ConnectionLimiter {
     }
   }
 
-  private void addHeldBytes(long bytes) {
+  void addHeldBytes(long bytes) {
     heldBytes += bytes;
     boolean closable = bytes > 0;
     while (closable && heldBytes > limits.maxHeldBytes()) {
@@ -85,43 +153,50 @@ public final class ConnectionLimiter {
     }
   }
 
+  void addDescriptors(int count) {
+    descriptors += count;
+    boolean closable = count > 0;
+    while (closable && descriptors > limits.maxConnections()) {
+      closable = closeCostliest(_ -> 1);
+    }
+  }
+
   /// Closes the connection with the largest product of lag and use of the exhausted resource.
-  /// Returns false if the server is working for all connections that use it.
+  /// Returns false if no connection uses it.
   private boolean closeCostliest(ToLongFunction<ConnectionIdleTracker> use) {
     long now = env.nanos();
-    HttpConnection costliest = null;
+    ConnectionIdleTracker costliest = null;
     double maxCost = 0;
-    for (var entry : connections.entrySet()) {
-      var tracker = entry.getValue();
-      double cost = (tracker.lagNanos(now) + BASE_LAG_NANOS) * use.applyAsLong(tracker);
-      if (tracker.isWaitingForClient() && cost > maxCost) {
-        costliest = entry.getKey();
+    for (var tracker : connections) {
+      double lagNanos =
+          tracker.isWaitingForClient() ? tracker.lagNanos(now) + BASE_LAG_NANOS : BUSY_LAG_NANOS;
+      double cost = lagNanos * use.applyAsLong(tracker);
+      if (cost > maxCost) {
+        costliest = tracker;
         maxCost = cost;
       }
     }
     if (costliest != null) {
-      close(costliest);
+      costliest.close();
     }
     return costliest != null;
   }
 
-  private void close(HttpConnection connection) {
-    var tracker = connections.remove(connection);
-    if (tracker != null) {
-      tracker.close();
-    }
+  void remove(ConnectionIdleTracker tracker) {
+    connections.remove(tracker);
+    descriptors--;
   }
 
   private void checkIdleConnections() {
     long now = env.nanos();
-    for (var tracker : List.copyOf(connections.values())) {
+    for (var tracker : List.copyOf(connections)) {
       tracker.checkIdle(now, limits.idleTimeout().toNanos());
     }
   }
 
   private void timeOutSlowTransfers() {
     long now = env.nanos();
-    for (var tracker : List.copyOf(connections.values())) {
+    for (var tracker : List.copyOf(connections)) {
       if (tracker.hasActiveRequest() && tracker.lagNanos(now) > MAX_CONTENDED_LAG_NANOS) {
         tracker.timeOut();
       }

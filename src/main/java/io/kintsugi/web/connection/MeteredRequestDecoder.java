@@ -1,12 +1,14 @@
 package io.kintsugi.web.connection;
 
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
+import static io.netty.handler.codec.http.HttpHeaderNames.UPGRADE;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.DecoderResult;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.util.AsciiString;
 import io.vertx.core.http.Http1ServerConfig;
@@ -14,6 +16,7 @@ import io.vertx.core.http.impl.http1.VertxHttpRequestDecoder;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -24,10 +27,11 @@ import org.jspecify.annotations.Nullable;
 /// ones would become more than a megabyte of objects.
 final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
   private static final int MAX_HEADERS = 512;
-  private static final int HEADER_OVERHEAD_BYTES = 128;
+  static final int HEADER_OVERHEAD_BYTES = 128;
   private static final int REQUEST_OVERHEAD_BYTES = 1024;
 
   private final LongConsumer onHeldBytesChanged;
+  private final IntConsumer onBodyChunk;
   private final int maxLineBytes;
 
   /// The sizes of the complete heads that have no response yet, oldest first.
@@ -43,8 +47,10 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
   /// Netty keeps a buffer of the size of the longest line for the life of the connection.
   private long lineBufferBytes;
 
-  MeteredRequestDecoder(Http1ServerConfig config, LongConsumer onHeldBytesChanged) {
+  MeteredRequestDecoder(
+      Http1ServerConfig config, LongConsumer onHeldBytesChanged, IntConsumer onBodyChunk) {
     super(config);
+    this.onBodyChunk = onBodyChunk;
     this.onHeldBytesChanged = onHeldBytesChanged;
     maxLineBytes = config.getMaxHeaderSize();
   }
@@ -85,8 +91,11 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
     if (decodedHead) {
       incompleteHead = null;
       checkTransferEncoding((HttpRequest) output.get(firstMessage));
+      declineUpgradeWithBody((HttpRequest) output.get(firstMessage));
       unanswered.add(incompleteBytes + REQUEST_OVERHEAD_BYTES);
       unansweredBytes += incompleteBytes + REQUEST_OVERHEAD_BYTES;
+    } else if (decoded) {
+      onBodyChunk.accept(consumedBytes);
     }
     incompleteBytes = decoded ? 0 : incompleteBytes;
     undecodedBytes = decoded ? 0 : input.readableBytes();
@@ -101,6 +110,17 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
       rejected = true;
       request.setDecoderResult(
           DecoderResult.failure(new IllegalArgumentException("Unsupported Transfer-Encoding")));
+    }
+  }
+
+  /// The body of a request that upgrades to HTTP/2 is outside flow control, so nothing would stop
+  /// it from filling the heap. The request is served over HTTP/1 instead.
+  private static void declineUpgradeWithBody(HttpRequest request) {
+    if (request.headers().contains(UPGRADE)
+        && (request.decoderResult().isFailure()
+            || request.headers().contains(TRANSFER_ENCODING)
+            || HttpUtil.getContentLength(request, 0L) > 0)) {
+      request.headers().remove(UPGRADE);
     }
   }
 

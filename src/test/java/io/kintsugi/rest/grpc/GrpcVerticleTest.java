@@ -32,17 +32,15 @@ import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.OpenApiDocument;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.connection.RawHttpClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.HttpClientOptions;
-import io.vertx.core.http.HttpMethod;
-import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.PoolOptions;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.grpc.common.GrpcStatus;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,7 +50,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -326,29 +323,29 @@ class GrpcVerticleTest {
   }
 
   @Test
-  void stalledRequestsAreLimitedAndDoNotLockOutOthers() {
+  void stalledRequestsAreLimitedAndDoNotLockOutOthers() throws IOException {
+    deploy(JsonObject.of("mode", "serve", "requestMemoryBytes", 300_000));
     int port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("grpc"));
-    var http =
-        vertx.createHttpClient(
-            new HttpClientOptions()
-                .setProtocolVersion(HttpVersion.HTTP_2)
-                .setHttp2ClearTextUpgrade(false),
-            new PoolOptions().setHttp2MaxSize(4));
-    var resets = new AtomicInteger();
-    int excess = 10;
-    for (int i = 0; i < GrpcVerticle.MAX_INCOMPLETE_REQUESTS + excess; i++) {
-      var path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
-      var request = http.request(HttpMethod.POST, port, "127.0.0.1", path).await();
-      request.response().onFailure(_ -> resets.incrementAndGet());
-      var messagePrefix = Buffer.buffer().appendByte((byte) 0).appendInt(200_000);
-      admin.forEach(request::putHeader);
-      request.putHeader("content-type", "application/grpc").setChunked(true);
-      request.write(messagePrefix).await();
-    }
+    try (var raw = new RawHttpClient(port).startHttp2(65_535)) {
+      for (int i = 0; i < 90; i++) {
+        var path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+        int stream =
+            raw.request(
+                "POST",
+                path,
+                false,
+                "content-type",
+                "application/grpc",
+                "authorization",
+                "Bearer admin");
+        var part =
+            Buffer.buffer().appendByte((byte) 0).appendInt(200_000).appendBytes(new byte[600]);
+        raw.send(RawHttpClient.frame(RawHttpClient.DATA, 0, stream, part));
+      }
 
-    await().until(() -> resets.get() == excess);
+      await().until(raw::isClosed);
+    }
     client.call("ListScans", "{}", admin).result();
-    http.close().await();
   }
 
   @Test

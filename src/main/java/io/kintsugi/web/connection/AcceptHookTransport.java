@@ -1,0 +1,63 @@
+package io.kintsugi.web.connection;
+
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.EventLoop;
+import io.vertx.core.impl.transports.NioTransport;
+import io.vertx.core.internal.ContextInternal;
+import io.vertx.core.internal.VertxBootstrap;
+import io.vertx.core.net.TcpConfig;
+import io.vertx.core.spi.VertxServiceProvider;
+import java.net.InetSocketAddress;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+
+/// The standard transport, with a callback for every socket that a listener accepts.
+///
+/// Vert.x reports a connection only after its TLS handshake and, where HTTP/2 is possible, after
+/// its first settings or request head. Until then no limit could count it.
+public final class AcceptHookTransport extends NioTransport {
+  private record Listener(int port, EventLoop loop) {}
+
+  private final Map<Listener, Consumer<Channel>> hooks = new ConcurrentHashMap<>();
+
+  /// Passes the sockets of a port that are assigned to the calling verticle's event loop to `hook`,
+  /// until the verticle is undeployed. Instances that share an event loop share the first hook.
+  static void register(int port, Consumer<Channel> hook) {
+    var context = Objects.requireNonNull(ContextInternal.current());
+    var hooks = ((AcceptHookTransport) context.owner().transport()).hooks;
+    var listener = new Listener(port, context.nettyEventLoop());
+    if (hooks.putIfAbsent(listener, hook) == null) {
+      context.closeFuture().future().onComplete(_ -> hooks.remove(listener));
+    }
+  }
+
+  @Override
+  public void configure(TcpConfig config, boolean domainSocket, ServerBootstrap bootstrap) {
+    super.configure(config, domainSocket, bootstrap);
+    var initializer = bootstrap.config().childHandler();
+    bootstrap.childHandler(
+        new ChannelInitializer<>() {
+          @Override
+          protected void initChannel(Channel channel) {
+            channel.pipeline().addLast(initializer);
+            if (channel.isOpen() && channel.localAddress() instanceof InetSocketAddress local) {
+              hooks
+                  .getOrDefault(new Listener(local.getPort(), channel.eventLoop()), _ -> {})
+                  .accept(channel);
+            }
+          }
+        });
+  }
+
+  /// Installs the transport in every Vert.x instance.
+  public static final class Provider implements VertxServiceProvider {
+    @Override
+    public void init(VertxBootstrap builder) {
+      builder.transport(new AcceptHookTransport());
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.web.connection;
+
+import org.jspecify.annotations.NullMarked;
