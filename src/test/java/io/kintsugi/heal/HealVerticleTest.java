@@ -25,6 +25,9 @@ import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ShardFormat;
+import io.kintsugi.format.StripeLayout;
+import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
@@ -48,6 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the heal service against a fake catalog and fake origins that hold real shards (A5, A6,
@@ -148,6 +152,19 @@ class HealVerticleTest {
     }
     assertThat(services.origins.verified)
         .contains(HealFixture.readBack(services.catalog.segment(stored), 0));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void healReproducesEitherFormatDespiteForgedParity(ShardFormat format) throws Exception {
+    var stored = services.store(HealFixture.segment(format, new ErasureLayout(4, 2), SIZE, 1));
+    deleteShards(stored, 0);
+    var forged = stored.files().get(4).clone();
+    BlockForgery.forgePayload(forged, StripeLayout.FILE_HEADER_BYTES);
+    services.origins.disk("disk-e").files.put(stored.name(4), forged);
+    var result = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo(HealOutcome.HEALED);
+    assertIntact(stored);
   }
 
   @Test

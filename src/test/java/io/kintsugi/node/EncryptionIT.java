@@ -7,15 +7,19 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.testing.BlockForgery;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,7 +29,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import java.util.zip.CRC32C;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -34,6 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.core.exception.SdkException;
@@ -55,6 +59,8 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 @ExtendWith(NodeLogs.class)
 class EncryptionIT {
   private static final String BUCKET = "vault";
+  private static final String FORGED = "forged";
+  private static final int FORGED_BYTES = 1_100_000;
   private static final String SSE = "x-amz-server-side-encryption";
   private static final String KEY = "the-customer-key-of-32-bytes-ok!";
   private static final int PART_BYTES = 5 << 20;
@@ -89,11 +95,13 @@ class EncryptionIT {
   }
 
   @BeforeAll
-  static void start() {
+  static void start() throws Exception {
     node = RunningNode.start(data, "--cache", "all");
     store = new NodeS3Client(node.s3Url());
     s3 = store.client();
     store.createBucket(BUCKET);
+    store.createBucket(FORGED);
+    node.rest().put("/api/v1/buckets/" + FORGED, "{\"layout\":{\"k\":2,\"m\":2}}");
   }
 
   private static void reconnect() {
@@ -463,27 +471,148 @@ class EncryptionIT {
     }
   }
 
-  @Test
-  void forgedBlockWithValidChecksumIsNeverServed() throws Exception {
-    var bucket = "forged";
-    store.createBucket(bucket);
-    var body = text(SECRET, 600_000);
-    put(bucket, "key", Mode.SSE_S3, body);
+  /// The layout is 2+2, so each shard has three blocks.
+  private static List<Path> putForForgery(String key, Mode mode, byte[] body) throws Exception {
+    put(FORGED, key, mode, body);
     node.rest().awaitFullRedundancy();
-    var shard = new NodeShardFiles(data).shards(bucket, "key").getFirst();
+    return new NodeShardFiles(data).shards(FORGED, key);
+  }
+
+  private static int blockOffset(int block) {
+    return StripeLayout.FILE_HEADER_BYTES + block * StripeLayout.BLOCK_BYTES;
+  }
+
+  private static void edit(Path file, Consumer<byte[]> change) throws Exception {
+    var bytes = Files.readAllBytes(file);
+    change.accept(bytes);
+    Files.write(file, bytes, StandardOpenOption.WRITE);
+  }
+
+  private static void forge(Path shard, int block) throws Exception {
+    edit(shard, file -> BlockForgery.forgePayload(file, blockOffset(block)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"PLAIN, 0", "PLAIN, 1", "PLAIN, 2", "SSE_S3, 1", "SSE_C, 2"})
+  void forgedBlockIsReplacedByParityAndHealed(Mode mode, int block) throws Exception {
+    var key = mode + "-" + block;
+    var body = NodeS3Client.randomBytes(block, FORGED_BYTES);
+    var shard = putForForgery(key, mode, body).getFirst();
     var original = Files.readAllBytes(shard);
+    forge(shard, block);
 
-    var forged = ByteBuffer.wrap(original.clone());
-    int block = 4096;
-    int blockBytes = StripeLayout.BLOCK_HEADER_BYTES + forged.getInt(block + 36);
-    forged.put(block + 1000, (byte) ~forged.get(block + 1000));
-    var checksum = new CRC32C();
-    checksum.update(forged.array(), block + 4, blockBytes - 4);
-    Files.write(shard, forged.putInt(block, (int) checksum.getValue()).array());
+    int first = block * 2 * StripeLayout.PAYLOAD_BYTES;
+    assertRange(FORGED, key, mode, body, Math.max(0, first - 5_000), first + 10);
+    assertContent(FORGED, key, mode, body);
 
-    assertFails(() -> store.get(bucket, "key"), 500, "InternalError");
-    Files.delete(shard);
-    assertContent(bucket, "key", Mode.SSE_S3, body);
+    await("shard healed")
+        .atMost(TIMEOUT)
+        .until(() ->
+            Arrays.equals(
+                original,
+                Files.readAllBytes(new NodeShardFiles(data).shards(FORGED, key).getFirst())));
+  }
+
+  @Test
+  void strippedTagsAreNotAcceptedAsOldFormat() throws Exception {
+    var body = NodeS3Client.randomBytes(4, FORGED_BYTES);
+    edit(
+        putForForgery("stripped", Mode.PLAIN, body).getFirst(),
+        file -> {
+          BlockForgery.setFormat(file, 1);
+          for (int block = 0; block < 3; block++) {
+            BlockForgery.stripTag(file, blockOffset(block));
+            BlockForgery.forgePayload(file, blockOffset(block));
+          }
+        });
+
+    assertContent(FORGED, "stripped", Mode.PLAIN, body);
+  }
+
+  @Test
+  void blocksAndShardsOfAnotherObjectAreRejected() throws Exception {
+    var body = NodeS3Client.randomBytes(5, FORGED_BYTES);
+    var shards = putForForgery("victim", Mode.PLAIN, body);
+    var others = putForForgery("donors", Mode.PLAIN, NodeS3Client.randomBytes(6, FORGED_BYTES));
+    var donor = Files.readAllBytes(others.getFirst());
+
+    // Shard 0 keeps its header fields and takes the donor's tag and payload.
+    edit(
+        shards.getFirst(),
+        file -> {
+          int tag = blockOffset(1) + 40;
+          System.arraycopy(donor, tag, file, tag, StripeLayout.BLOCK_BYTES - 40);
+          BlockForgery.updateChecksum(file, blockOffset(1));
+        });
+    Files.write(shards.get(1), Files.readAllBytes(others.get(1)));
+
+    s3.copyObject(b ->
+        b.sourceBucket(FORGED)
+            .sourceKey("victim")
+            .destinationBucket(FORGED)
+            .destinationKey("copy"));
+    assertContent(FORGED, "copy", Mode.PLAIN, body);
+    assertContent(FORGED, "victim", Mode.PLAIN, body);
+  }
+
+  @Test
+  void forgedParityIsNotUsedToRebuildMissingData() throws Exception {
+    var body = NodeS3Client.randomBytes(7, FORGED_BYTES);
+    var shards = putForForgery("parity", Mode.PLAIN, body);
+    // Whichever parity shard the read prefers has a forged block.
+    forge(shards.get(2), 0);
+    forge(shards.get(3), 1);
+    Files.delete(shards.getFirst());
+
+    assertContent(FORGED, "parity", Mode.PLAIN, body);
+    s3.deleteObject(b -> b.bucket(FORGED).key("parity"));
+  }
+
+  @Test
+  void moreThanMForgedShardsFailTheRead() throws Exception {
+    var shards = putForForgery("lost", Mode.PLAIN, NodeS3Client.randomBytes(8, FORGED_BYTES));
+    for (int index : List.of(0, 2, 3)) {
+      forge(shards.get(index), 0);
+    }
+
+    assertFails(() -> store.get(FORGED, "lost"), 500, "InternalError");
+    s3.deleteObject(b -> b.bucket(FORGED).key("lost"));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void forgedPackRecordsAreNeverServed(Mode mode) throws Exception {
+    var body = NodeS3Client.randomBytes(9, 16);
+    putForForgery("one-intact", mode, body);
+    putForForgery("none-intact", mode, body);
+    forgeRecords("one-intact", 2);
+    forgeRecords("none-intact", 3);
+
+    assertContent(FORGED, "one-intact", mode, body);
+    assertFails(() -> assertContent(FORGED, "none-intact", mode, body), 500, "InternalError");
+    s3.deleteObject(b -> b.bucket(FORGED).key("none-intact"));
+  }
+
+  /// Forges the first `count` replicas in place, because their packs are still being appended to.
+  private static void forgeRecords(String key, int count) throws Exception {
+    var records =
+        new NodeDatabase(data)
+            .query(
+                ("SELECT concat(origin_id, '/', container, ' ', at_offset, ' ', length) FROM location"
+                        + " JOIN object ON version_id = write_id WHERE key = '%s' AND shard_index < %d")
+                    .formatted(key, count));
+    assertThat(records).hasSize(count);
+    for (var record : records) {
+      var fields = record.split(" ", -1);
+      var path = data.resolve("origins").resolve(fields[0]);
+      try (var pack = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+        long offset = Long.parseLong(fields[1]);
+        var bytes = new byte[Integer.parseInt(fields[2])];
+        pack.read(ByteBuffer.wrap(bytes), offset);
+        BlockForgery.forgePayload(bytes, ShardHeader.BYTES);
+        pack.write(ByteBuffer.wrap(bytes), offset);
+      }
+    }
   }
 
   @Test
@@ -525,6 +654,8 @@ class EncryptionIT {
         .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
 
     objects.forEach(Runnable::run);
+    assertThat(new NodeDatabase(data).query("SELECT DISTINCT format FROM segment"))
+        .containsExactly("2");
     assertContent("rebuilt", "unjournaled", Mode.SSE_C, body);
     assertContent("rebuilt", "two-parts", Mode.SSE_C, parts);
     assertRange("rebuilt", "two-parts", Mode.SSE_C, parts, PART_BYTES + 1, PART_BYTES + 2);

@@ -6,9 +6,11 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kintsugi.catalog.BucketUsageAudit;
+import io.kintsugi.format.StripeLayout;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.SchemaMigrator;
 import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.testing.BlockForgery;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -78,12 +80,62 @@ class StoredDataCompatibilityIT {
 
   @Test
   void opensWithExistingCatalog() throws Exception {
-    try (var node = startNode(restoreDump())) {
+    var catalog = restoreDump();
+    try (var node = startNode(catalog)) {
       assertResponses(node, "rest-catalog-only.json");
       await("health override loaded")
           .atMost(TIMEOUT)
           .until(() -> node.rest().get("/api/v1/origins/disk-1/health").hasNonNull("forced_until"));
       assertReadableAndWritable(node);
+      assertForgedUntaggedShardIsHealedInsteadOfCopied(node, catalog);
+    }
+  }
+
+  private void assertForgedUntaggedShardIsHealedInsteadOfCopied(
+      RunningNode node, PgConnectionConfig catalog) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      var content = store.get("plain-before", "striped");
+      var shard = findUntaggedShard(catalog);
+      var original = Files.readAllBytes(shard);
+      var forged = original.clone();
+      BlockForgery.forgePayload(forged, StripeLayout.FILE_HEADER_BYTES);
+      Files.write(shard, forged);
+
+      store
+          .client()
+          .copyObject(b ->
+              b.sourceBucket("plain-before")
+                  .sourceKey("striped")
+                  .destinationBucket("plain-before")
+                  .destinationKey("copy"));
+
+      assertThat(Arrays.mismatch(store.get("plain-before", "copy"), content)).isEqualTo(-1);
+      var rest = node.rest();
+      var heal =
+          rest.post("/admin/heal/request", "{\"bucket\":\"plain-before\",\"object\":\"striped\"}");
+      rest.awaitHeal(heal.path("heal_request_id").asText());
+      await("shard healed")
+          .atMost(TIMEOUT)
+          .until(() -> Arrays.equals(Files.readAllBytes(findUntaggedShard(catalog)), original));
+    }
+  }
+
+  /// Returns shard 0 of `plain-before/striped`.
+  private Path findUntaggedShard(PgConnectionConfig catalog) throws Exception {
+    var names =
+        select(
+            catalog,
+            """
+            SELECT replace(write_id || '.00.' || attempt_id, '-', '')
+              FROM bucket JOIN object USING (bucket_id) JOIN segment ON owner_id = version_id
+              JOIN location USING (write_id)
+             WHERE name = 'plain-before' AND key = 'striped' AND shard_index = 0 AND format = 1
+            """);
+    try (var paths = Files.walk(data.resolve("origins"))) {
+      return paths
+          .filter(path -> names.contains(path.getFileName().toString()))
+          .findAny()
+          .orElseThrow();
     }
   }
 

@@ -84,6 +84,7 @@ final class ObjectFakeOrigin {
   final AtomicInteger openReads = new AtomicInteger();
 
   final AtomicLong sentBytes = new AtomicLong();
+  volatile OriginKind kind = OriginKind.LOCAL;
   volatile Fault fault = Fault.NONE;
   volatile @Nullable String node;
   volatile boolean selectable = true;
@@ -149,7 +150,7 @@ final class ObjectFakeOrigin {
   OriginState state() {
     return new OriginState(
             id,
-            OriginKind.LOCAL,
+            kind,
             "/" + id,
             id,
             100,

@@ -34,6 +34,9 @@ public abstract class ObjectTestBase {
   final Vertx vertx = Vertx.vertx();
   public final ObjectFixture fixture = new ObjectFixture(7);
 
+  /// Applies to the next deployment.
+  final JsonObject extraConfig = new JsonObject();
+
   @TempDir Path directory;
 
   String deploymentId = "";
@@ -65,7 +68,7 @@ public abstract class ObjectTestBase {
     var keyFile = directory.resolve("cluster.key");
     Files.writeString(keyFile, ObjectFixture.KEY.revealHex());
     var config =
-        new JsonObject().put("keyFile", keyFile.toString()).put("streamBudgetBytes", budgetBytes);
+        extraConfig.copy().put("keyFile", keyFile.toString()).put("streamBudgetBytes", budgetBytes);
     deploymentId =
         await(
             vertx.deployVerticle(

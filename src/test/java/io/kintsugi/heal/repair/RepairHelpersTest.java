@@ -7,6 +7,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
+import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
@@ -94,6 +95,20 @@ class RepairHelpersTest {
       var blocks = HealFixture.blocks(stored, firstStripe, lost).getOrDefault(lost, List.of());
       assertThat(built.blocks().getOrDefault(lost, List.of())).containsExactlyElementsOf(blocks);
     }
+  }
+
+  /// Target blocks reach their origin before the shard's hash is known, and carry valid tags.
+  @Test
+  void forgedSourceBlockYieldsNoOutput() {
+    var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
+    var header = ShardHeaders.of(stored.segment(), 0);
+    var sources = HealFixture.blocks(stored, 0, 0, 1, 2, 3);
+    BlockForgery.forgePayload(sources.getOrDefault(2, List.of()).get(1), 0);
+    var built =
+        StripeReconstructor.rebuild(
+            header, StoredSegment.KEY, 0, buffers(sources), HealFixture.digests(header, 5));
+    assertThat(built.corruptSources()).containsExactly(2);
+    assertThat(built.blocks()).isEmpty();
   }
 
   @ParameterizedTest
