@@ -272,7 +272,7 @@ components:
         protocol: {type: string}
         client: {type: string, description: "The caller's address; for failed logins also an IPv6 network, or others"}
         action: {type: string, description: "The operation id, or failedLogin"}
-        target: {type: string, description: "For failed logins: reason, attempts and last time"}
+        target: {type: string, description: "For failed logins: reason, attempts, protocol and last time"}
         outcome:
           type: [string, "null"]
           description: OK or an error code; null if the call has not ended or its node stopped

@@ -64,8 +64,12 @@ public final class FailedLoginMonitor {
           login.protocol(),
           login.client(),
           ACTION,
-          "reason=%s attempts=%s last=%s"
-              .formatted(login.reason().label(), attempts, last.truncatedTo(ChronoUnit.SECONDS)),
+          "reason=%s attempts=%s protocol=%s last=%s"
+              .formatted(
+                  login.reason().label(),
+                  attempts,
+                  login.protocol(),
+                  last.truncatedTo(ChronoUnit.SECONDS)),
           FailureCode.AUTH_ERROR.name());
     }
   }
