@@ -408,6 +408,7 @@ final class KintsugiNode {
               .put("journal", journalEnabled)
               .put("graceMillis", config.gcGraceMillis())
               .put("orphanGraceMillis", config.gcOrphanGraceMillis())
+              .put("maxLockRetentionMillis", config.maxLockRetentionMillis())
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
       case "access" -> addAccessConfig(json);

@@ -28,6 +28,7 @@ public final class ConfigDiff {
           entry("unhealthyThresholds", "health.unhealthy_threshold"),
           entry("gcGraceMillis", "gc.grace"),
           entry("gcOrphanGraceMillis", "gc.orphan_grace"),
+          entry("maxLockRetentionMillis", "s3.max_lock_retention"),
           entry("compactBelowPercent", "gc.compact_below_percent"),
           entry("cacheMode", "cache.content"),
           entry("cacheBytes", "cache.content_cache_gb"),

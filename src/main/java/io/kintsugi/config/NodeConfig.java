@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 ///   missing kinds use the default
 /// @param gcGraceMillis how long the shards of deleted objects are retained
 /// @param gcOrphanGraceMillis how long orphans are retained, before quarantine and again in it
+/// @param maxLockRetentionMillis the longest Object Lock retention that can be set, or 0 for any
 /// @param compactBelowPercent packs with a smaller share of live data are compacted; 0 disables
 ///   compaction
 /// @param cacheMode which objects are cached when read: off, remote or all
@@ -58,6 +59,7 @@ public record NodeConfig(
     Map<String, Integer> unhealthyThresholds,
     long gcGraceMillis,
     long gcOrphanGraceMillis,
+    long maxLockRetentionMillis,
     int compactBelowPercent,
     String cacheMode,
     long cacheBytes,
@@ -132,6 +134,7 @@ public record NodeConfig(
         next.unhealthyThresholds,
         next.gcGraceMillis,
         next.gcOrphanGraceMillis,
+        next.maxLockRetentionMillis,
         next.compactBelowPercent,
         next.cacheMode,
         next.cacheBytes,

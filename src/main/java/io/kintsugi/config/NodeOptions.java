@@ -177,6 +177,7 @@ public sealed class NodeOptions permits ServeOptions {
         OriginConfigParser.unhealthyThresholds(file),
         resolveGcGraceMillis(env, file),
         resolveGcOrphanGraceMillis(env, file),
+        resolveMaxLockRetentionMillis(env, file),
         resolveCompactPercent(env, file),
         resolveString(
             cache,
@@ -265,6 +266,17 @@ public sealed class NodeOptions permits ServeOptions {
     return Math.max(
         parsePositiveMillis("[gc] orphan_grace (KINTSUGI_GC_ORPHAN_GRACE)", text),
         resolveGcGraceMillis(env, file));
+  }
+
+  private static long resolveMaxLockRetentionMillis(Map<String, String> env, TomlConfig file) {
+    var fromFile = getOrNull(Optional.ofNullable(file.s3()), TomlConfig.S3::maxLockRetention);
+    var text = resolveString(null, env, "S3_MAX_LOCK_RETENTION", fromFile, "unlimited");
+    if (!text.matches("unlimited|[1-9][0-9]{0,5}d")) {
+      throw new StartupException(
+          "[s3] max_lock_retention (KINTSUGI_S3_MAX_LOCK_RETENTION) must be a number of days,"
+              + " such as 3650d, or unlimited, not '%s'".formatted(text));
+    }
+    return DurationFormat.parseMillis(text).orElse(0);
   }
 
   private static long parsePositiveMillis(String setting, String text) {

@@ -79,7 +79,8 @@ record TomlConfig(
       @JsonProperty("secret_file") @Nullable String secretFile,
       @Nullable String domain,
       @JsonProperty("signature_v2") @Nullable Boolean signatureV2,
-      @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy) {}
+      @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy,
+      @JsonProperty("max_lock_retention") @Nullable String maxLockRetention) {}
 
   record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
 

@@ -55,6 +55,10 @@ public enum FailureReason {
   INVALID_PART,
   INVALID_PART_ORDER,
   KEY_BUSY,
+  RETENTION_TOO_LONG,
+
+  // Users.
+  NAME_RESERVED,
 
   // Availability and load.
   TOO_FEW_ORIGINS,

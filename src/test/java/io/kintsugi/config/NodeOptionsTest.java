@@ -53,6 +53,16 @@ class NodeOptionsTest {
   }
 
   @Test
+  void resolvesMaximumLockRetention() throws IOException {
+    assertThat(resolve(env("")).maxLockRetentionMillis()).isZero();
+    assertThat(resolve(env("[s3]\nmax_lock_retention = \"2d\"\n")).maxLockRetentionMillis())
+        .isEqualTo(172_800_000);
+    for (var invalid : List.of("0d", "10y", "30")) {
+      assertRejected(env("", "KINTSUGI_S3_MAX_LOCK_RETENTION", invalid), List.of(), "number of days");
+    }
+  }
+
+  @Test
   void resolvesS3DomainAndSignatureV2() throws IOException {
     assertThat(resolve(env("")).s3Protocol()).isEqualTo(new S3ProtocolConfig(null, true, false));
     assertThat(resolve(Map.of("KINTSUGI_S3_BEHIND_TLS_PROXY", "on")).s3Protocol().behindTlsProxy())

@@ -4,6 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.rest.RestTestClient;
+import java.util.function.Supplier;
+import java.net.URI;
+import java.nio.file.Files;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -47,13 +52,15 @@ class TaggingAndObjectLockIT {
       """;
 
   @TempDir private static Path data;
+  private static Path config;
   private static RunningNode node;
   private static NodeS3Client store;
   private static S3Client s3;
 
   @BeforeAll
-  static void start() {
-    node = RunningNode.start(data);
+  static void start(@TempDir Path configDirectory) throws IOException {
+    config = Files.writeString(configDirectory.resolve("kintsugi.toml"), "");
+    node = RunningNode.start(data, "--watch", "--config", config.toString());
 
     store = new NodeS3Client(node.s3Url());
     s3 = store.client();
@@ -404,6 +411,71 @@ class TaggingAndObjectLockIT {
     put("default", "own", r -> r.objectLockMode("GOVERNANCE").objectLockRetainUntilDate(LATER));
     assertThat(s3.headObject(r -> r.bucket("default").key("own")).objectLockRetainUntilDate())
         .isEqualTo(LATER);
+  }
+
+  @Test
+  void capRefusesEveryLongerRetentionAndKeepsExistingOnes() throws Exception {
+    var refused = "400 InvalidRetentionPeriod";
+    createLocked("capped");
+    var version = put("capped", "k", r -> r.objectLockMode("GOVERNANCE").objectLockRetainUntilDate(LATER));
+    Supplier<String> startUpload = () ->
+        s3.createMultipartUpload(r -> r.bucket("capped").key("parts").objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)).uploadId();
+    var earlierUpload = startUpload.get();
+    setDefaultRetention("capped", "COMPLIANCE", 31);
+    setCap("30d");
+    try {
+      assertError(refused, () -> put("capped", "new", r -> r.objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)));
+      assertError(refused, () -> s3.copyObject(r ->
+          r.sourceBucket("capped").sourceKey("k").destinationBucket("capped").destinationKey("new")
+              .objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)));
+      assertError(refused, startUpload::get);
+      assertError(refused, () -> completeUpload("capped", "parts", earlierUpload));
+      assertThat(postLockedForm("capped")).contains("InvalidRetentionPeriod", "maximum of 30 days");
+      assertError(refused, () -> setRetention("capped", "GOVERNANCE", LATER.plusSeconds(1), false));
+      assertError(refused, () -> setRetention("capped", "COMPLIANCE", LATER, true));
+      assertError(refused, () -> setDefaultRetention("capped", "COMPLIANCE", 32));
+      // The default retention is older than the cap.
+      assertError(refused, () -> put("capped", "new", _ -> {}));
+      node.rest().expectError("PUT", "/api/v1/buckets/capped/content?key=new", "{}", 400);
+      assertThat(s3.listObjectVersions(r -> r.bucket("capped")).versions()).hasSize(1);
+
+      assertError("403 AccessDenied", () -> delete("capped", "k", version, false));
+      setRetention("capped", "GOVERNANCE", LATER, false);
+      s3.putObjectTagging(r -> r.bucket("capped").key("k").tagging(tagging(Map.of("a", "b"))));
+      setDefaultRetention("capped", "COMPLIANCE", 30);
+      put("capped", "new", _ -> {});
+      setRetention("capped", "COMPLIANCE", Instant.now().plus(Duration.ofDays(30)), true);
+    } finally {
+      setCap("unlimited");
+    }
+  }
+
+  private static void setCap(String cap) throws IOException {
+    long before = reloadCount();
+    Files.writeString(config, "[s3]\nmax_lock_retention = \"" + cap + "\"\n");
+    await().atMost(Duration.ofSeconds(60)).until(() -> reloadCount() > before);
+  }
+
+  private static long reloadCount() {
+    return node.outputLines().stream().filter(line -> line.contains("applied=[s3.max_lock_retention]")).count();
+  }
+
+  private static String postLockedForm(String bucket) {
+    s3.putBucketPolicy(r -> r.bucket(bucket).policy(
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
+          "Action": ["s3:PutObject", "s3:PutObjectRetention"], "Resource": "arn:aws:s3:::%s/*"}]}
+        """.formatted(bucket)));
+    var field = "--b\r\nContent-Disposition: form-data; name=\"%s\"\r\n\r\n%s\r\n";
+    var form =
+        field.formatted("key", "new")
+            + field.formatted("x-amz-object-lock-mode", "COMPLIANCE")
+            + field.formatted("x-amz-object-lock-retain-until-date", LATER)
+            + field.formatted("file", "content")
+            + "--b--\r\n";
+    try (var client = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      return client.call("POST", "/" + bucket, form, "Content-Type", "multipart/form-data; boundary=b").response().body();
+    }
   }
 
   /// Resets the journal to an earlier copy, so that the last writes exist only in shard footers.

@@ -24,7 +24,7 @@ class PublicValuesTest {
         invalid-part-order key-busy too-few-origins no-origin-available busy slow-down scan-ended
         file-changed file-unreadable directory-missing key-is-directory parent-is-file
         read-back-mismatch read-only read-stalled tree-overlap catalog-behind catalog-forked
-        catalog-consistent journal-gap journal-diverged
+        catalog-consistent journal-gap journal-diverged name-reserved retention-too-long
         """;
     assertThat(Arrays.stream(FailureReason.values()).map(FailureReason::toString))
         .contains(expected.strip().split("\\s+", -1));

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.bucket;
 
+import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -72,8 +73,10 @@ public final class BucketDocumentRepository {
   private final Database db;
   private final RequestBatcher<String, List<Row>> lookups =
       new RequestBatcher<>((_, names) -> findAll(names));
+  private final RetentionCap retentionCap;
 
-  public BucketDocumentRepository(Database db) {
+  public BucketDocumentRepository(Database db, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
     this.db = db;
   }
 
@@ -106,7 +109,11 @@ public final class BucketDocumentRepository {
 
   public Future<EmptyResponse> set(SetBucketDocument request) {
     var name = BucketRepository.requireStorableName(request.bucket());
-    requireValid(request.kind(), request.content());
+    var content = request.content();
+    requireValid(request.kind(), content);
+    if (request.kind() == BucketDocumentKind.OBJECT_LOCK && content != null) {
+      retentionCap.requireDefault(ObjectLockConfiguration.parse(content));
+    }
     return db.inTransaction(tx ->
             lockOwner(tx, name, request.kind())
                 .compose(_ -> apply(tx, request))

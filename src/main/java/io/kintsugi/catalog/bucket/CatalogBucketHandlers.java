@@ -3,6 +3,7 @@ package io.kintsugi.catalog.bucket;
 import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
@@ -16,7 +17,7 @@ public final class CatalogBucketHandlers {
   public static void register(
       CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
     registerBuckets(dispatcher, databases, config);
-    registerDocuments(dispatcher, databases);
+    registerDocuments(dispatcher, databases, RetentionCap.of(config));
   }
 
   private static void registerBuckets(
@@ -51,12 +52,12 @@ public final class CatalogBucketHandlers {
         new DurabilityReportQuery(databases.counts(), dispatcher.env())::get);
   }
 
-  private static void registerDocuments(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerDocuments(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
     dispatcher.handle(
         CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
         CHECK_FENCE,
-        new BucketDocumentRepository(databases.lookups())::get);
-    var documents = new BucketDocumentRepository(databases.general());
+        new BucketDocumentRepository(databases.lookups(), retentionCap)::get);
+    var documents = new BucketDocumentRepository(databases.general(), retentionCap);
     dispatcher.handle(
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
         JOURNAL_SYNC,

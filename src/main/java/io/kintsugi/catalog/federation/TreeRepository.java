@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.federation;
 
+import io.kintsugi.catalog.object.MultipartUploadRepository;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
@@ -131,6 +132,11 @@ public final class TreeRepository {
             json)
         .compose(savedRows ->
             BucketDocumentRepository.awaitNameReleased(tx, request.name()).map(savedRows))
+        // An upload may have been created while an earlier tree of this name was being deleted.
+        .compose(savedRows ->
+            existing == null
+                ? MultipartUploadRepository.abortStaged(tx, request.name()).map(savedRows)
+                : Future.succeededFuture(savedRows))
         .compose(savedRows -> {
           var tree = toTree(savedRows.iterator().next());
           return ChangeSequencer.appendOne(tx, ChangeKind.TREE_SAVED, tree);
@@ -171,7 +177,7 @@ public final class TreeRepository {
         });
   }
 
-  /// Deletes a tree if it exists.
+  /// Deletes a tree if it exists, and aborts its multipart uploads.
   public Future<EmptyResponse> drop(DropTree request) {
     return db.inTransaction(tx ->
         drop(tx, request)
@@ -179,7 +185,8 @@ public final class TreeRepository {
               if (rows.rowCount() == 0) {
                 return Future.succeededFuture(new EmptyResponse());
               }
-              return ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request)
+              return MultipartUploadRepository.abortStaged(tx, request.name())
+.compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request))
                   .map(_ -> new EmptyResponse());
             }));
   }

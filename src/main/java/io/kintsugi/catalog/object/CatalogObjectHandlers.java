@@ -21,8 +21,8 @@ public final class CatalogObjectHandlers {
   public static void register(
       CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
     registerWrites(dispatcher, databases, config);
-    registerObjects(dispatcher, databases);
-    registerUploads(dispatcher, databases);
+    registerObjects(dispatcher, databases, RetentionCap.of(config));
+    registerUploads(dispatcher, databases, RetentionCap.of(config));
   }
 
   private static void registerWrites(
@@ -42,14 +42,14 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);
     dispatcher.handle(
         CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups())::check);
-    var commits = new CommitBatcher(databases.commits(), commitQueue, env);
+    var commits = new CommitBatcher(databases.commits(), commitQueue, env, RetentionCap.of(config));
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
         JOURNAL_ASYNC,
         request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
   }
 
-  private static void registerObjects(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerObjects(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
     var objects = new ObjectRepository(databases.lookups());
     dispatcher.handle(CatalogContract.FIND_OBJECT, CHECK_FENCE, objects::find);
     dispatcher.handle(CatalogContract.HEAD_OBJECT, CHECK_FENCE, objects::head);
@@ -66,11 +66,11 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
         JOURNAL_SYNC,
-        new VersionAttributeUpdater(databases.general(), dispatcher.env())::update);
+        new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update);
   }
 
-  private static void registerUploads(CatalogDispatcher dispatcher, CatalogDatabases databases) {
-    var uploads = new MultipartUploadRepository(databases.general(), dispatcher.env());
+  private static void registerUploads(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+    var uploads = new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
     dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
     dispatcher.handle(
@@ -83,7 +83,7 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogMultipartContract.COMPLETE_UPLOAD,
         JOURNAL_SYNC,
-        new MultipartCompleter(databases.general(), dispatcher.env())::complete);
+        new MultipartCompleter(databases.general(), dispatcher.env(), retentionCap)::complete);
     dispatcher.handle(CatalogMultipartContract.ABORT_UPLOAD, JOURNAL_SYNC, uploads::abort);
   }
 }

@@ -49,6 +49,7 @@ public final class CommitBatcher {
   }
 
   private final Database db;
+  private final RetentionCap retentionCap;
   private final KeyedSerialExecutor commitQueue;
   private final RuntimeEnvironment env;
   private final ArrayDeque<PendingCommit> pending = new ArrayDeque<>();
@@ -59,7 +60,8 @@ public final class CommitBatcher {
 
   private RuntimeEnvironment.@Nullable Timer lingerTimer;
 
-  public CommitBatcher(Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env) {
+  public CommitBatcher(Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
     this.db = db;
     this.commitQueue = commitQueue;
     this.env = env;
@@ -132,7 +134,7 @@ public final class CommitBatcher {
   private Future<Void> commitBatch(List<PendingCommit> batch) {
     var watermark = db.rollbackDetector().watermark();
     return db.inTransaction(tx ->
-            new CommitTransaction(batch.stream().map(m -> m.request).toList())
+            new CommitTransaction(batch.stream().map(m -> m.request).toList(), retentionCap)
                 .run(tx)
                 .onSuccess(_ -> CrashPoint.OBJECT_COMMITTING.hit()))
         .onSuccess(_ -> CrashPoint.OBJECT_COMMITTED.hit())

@@ -47,6 +47,7 @@ public final class CommitTransaction {
   public record WritesRejected(List<String> versionIds) {}
 
   private final List<CommitObject> requests;
+  private final RetentionCap retentionCap;
   private final Map<String, Long> lowWatermarks = new HashMap<>();
   private final Map<String, LockedBucket> buckets = new HashMap<>();
   private final Map<String, VersionRef> heads = new HashMap<>();
@@ -68,8 +69,9 @@ public final class CommitTransaction {
       @Nullable Boolean nullVersion,
       @JsonProperty("died") @Nullable List<String> deletedVersionIds) {}
 
-  CommitTransaction(List<CommitObject> requests) {
+  CommitTransaction(List<CommitObject> requests, RetentionCap retentionCap) {
     this.requests = requests;
+    this.retentionCap = retentionCap;
   }
 
   /// Returns one outcome per request, in request order.
@@ -155,6 +157,13 @@ public final class CommitTransaction {
             heads.get(request.bucket() + "/" + request.key()),
             noncurrentNulls.get(new BucketKey(request.bucket(), request.key())));
     var decision = CommitDecision.decide(request, state);
+    if (decision instanceof Create || decision instanceof Replace) {
+      var tooLong =
+          retentionCap.checkNewVersion(Objects.requireNonNull(state.bucket()), request.info().attributes());
+      if (tooLong != null) {
+        return new Rejected(tooLong);
+      }
+    }
     boolean inMarkedPack =
         request.segments().stream()
             .anyMatch(

@@ -73,9 +73,11 @@ public final class MultipartCompleter {
       """;
 
   private final Database db;
+  private final RetentionCap retentionCap;
   private final RuntimeEnvironment env;
 
-  public MultipartCompleter(Database db, RuntimeEnvironment env) {
+  public MultipartCompleter(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
     this.db = db;
     this.env = env;
   }
@@ -261,11 +263,13 @@ public final class MultipartCompleter {
   private ChangeSequencer.NewVersion toNewVersion(
       LockedUpload locked, VersioningMode.VersionTransition transition, String etag) {
     var parts = locked.parts();
+    var info = toObjectInfo(locked, etag);
+    retentionCap.requireNewVersion(locked.bucket(), info.attributes());
     return new ChangeSequencer.NewVersion(
         parts.getFirst().partId(),
         locked.bucket().id(),
         locked.request().key(),
-        ObjectLockDecision.withDefaultRetention(locked.bucket(), toObjectInfo(locked, etag)),
+        ObjectLockDecision.withDefaultRetention(locked.bucket(), info),
         parts.stream().mapToInt(StoredPart::segments).sum(),
         parts.stream().map(StoredPart::sizeBytes).toList(),
         false,

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.object;
 
+import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -82,9 +83,11 @@ public final class MultipartUploadRepository {
   }
 
   private final Database db;
+  private final RetentionCap retentionCap;
   private final RuntimeEnvironment env;
 
-  public MultipartUploadRepository(Database db, RuntimeEnvironment env) {
+  public MultipartUploadRepository(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
     this.db = db;
     this.env = env;
   }
@@ -105,6 +108,7 @@ public final class MultipartUploadRepository {
                 throw CatalogErrors.bucketNotFound(request.bucket());
               }
               ObjectLockDecision.requireSupported(bucket, info.attributes());
+              retentionCap.requireNewVersion(bucket, info.attributes());
               return Database.run(
                   tx,
                   "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
@@ -353,6 +357,23 @@ public final class MultipartUploadRepository {
                 + " RETURNING upload_id, key",
             bucketId)
         .compose(rows -> discardAborted(tx, sequencer, bucket, rows));
+  }
+
+  /// Aborts the uploads to a tree, which are staged under its name in an internal bucket.
+  public static Future<?> abortStaged(SqlConnection tx, String tree) {
+    var sequencer = new ChangeSequencer();
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE state = 'open' AND starts_with(key, $2)"
+                + " AND bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
+                + " RETURNING upload_id, key",
+            TreeWriteContract.STAGING_BUCKET,
+            tree + "/")
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.succeededFuture()
+                : discardAborted(tx, sequencer, TreeWriteContract.STAGING_BUCKET, rows)
+                    .compose(_ -> sequencer.append(tx)));
   }
 
   private static Future<Void> discardAborted(

@@ -24,9 +24,11 @@ public final class VersionAttributeUpdater {
       String bucket, String key, String versionId, Map<String, String> attributes) {}
 
   private final Database db;
+  private final RetentionCap retentionCap;
   private final ObjectLockClock lockClock;
 
-  public VersionAttributeUpdater(Database db, RuntimeEnvironment env) {
+  public VersionAttributeUpdater(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
     this.db = db;
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
@@ -75,6 +77,7 @@ public final class VersionAttributeUpdater {
         attributes,
         lockClock.now(bucket.databaseTime()),
         request.bypassGovernance());
+    retentionCap.requireUpdate(info.attributes(), attributes, bucket.databaseTime());
     CommitDecision.requireAttributes(attributes);
     var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));
     if (attributes.equals(info.attributes())) {

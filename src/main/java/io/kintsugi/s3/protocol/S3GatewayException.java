@@ -157,6 +157,7 @@ public final class S3GatewayException extends RuntimeException {
       case INVALID_PART -> of(S3ErrorCode.INVALID_PART);
       case INVALID_PART_ORDER -> of(S3ErrorCode.INVALID_PART_ORDER);
       case ENTITY_TOO_SMALL -> of(S3ErrorCode.ENTITY_TOO_SMALL);
+      case RETENTION_TOO_LONG -> of(S3ErrorCode.INVALID_RETENTION_PERIOD, message);
       case KEY -> of(S3ErrorCode.INVALID_ARGUMENT, message);
       case null, default -> of(S3ErrorCode.INVALID_REQUEST, message);
     };
