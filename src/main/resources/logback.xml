@@ -6,6 +6,8 @@
   </appender>
   <root level="info"><appender-ref ref="console"/></root>
   <logger name="io.netty" level="warn"/>
+  <!-- At lower levels, the router logs URLs, which may contain credentials. -->
+  <logger name="io.vertx" level="warn"/>
   <logger name="org.flywaydb" level="warn"/>
   <!-- The SFTP and SMB drivers report connection errors as origin faults. -->
   <logger name="org.apache.sshd" level="error"/>

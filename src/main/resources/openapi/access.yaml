@@ -13,6 +13,9 @@ paths:
     post:
       operationId: createUser
       summary: Create a user
+      description: >-
+        The name of a removed user and the name anonymous are refused with 409 and the detail
+        what=name-reserved.
       tags: [access]
       x-permission: admin
       requestBody:

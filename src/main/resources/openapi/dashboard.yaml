@@ -12,14 +12,17 @@ paths:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BrowserSession"}}
     post:
       operationId: signIn
-      summary: Exchange the bearer token for a session cookie that lasts 12 hours
+      summary: Exchange the bearer token for a browser session that lasts 12 hours
+      description: >-
+        Sets a cookie, which is accepted only together with the returned session_key in the header
+        X-Session-Key. Downloads and event connections may pass link_key in the query instead.
       tags: [dashboard]
       x-permission: monitoring:read
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BrowserSession"}}
     delete:
       operationId: signOut
-      summary: Remove the session cookie
+      summary: End the browser session on all nodes
       tags: [dashboard]
       x-permission: public
       responses:
@@ -41,10 +44,18 @@ paths:
         closes the connection after 60 seconds without a pong.
       tags: [dashboard]
       x-permission: monitoring:read
+      parameters:
+        - $ref: "#/components/parameters/LinkKey"
       responses:
         "101": {description: The connection is now a WebSocket}
 
 components:
+  parameters:
+    LinkKey:
+      name: link_key
+      in: query
+      description: Accompanies the cookie of a browser session, where no header can be sent
+      schema: {type: string}
   schemas:
     BrowserSession:
       type: object
@@ -59,5 +70,7 @@ components:
           type: boolean
           description: False for a loopback caller in development mode, who needs no token
         version: {type: string, description: The version of the node}
+        session_key: {type: string, description: Only in the response to signing in}
+        link_key: {type: string, description: Only in the response to signing in}
       required: [user, permissions, grants, signed_in, version]
       additionalProperties: false

@@ -46,6 +46,7 @@ paths:
       x-permission: data:read
       parameters:
         - {name: key, in: query, required: true, description: Object key, schema: {type: string}}
+        - $ref: "#/components/parameters/LinkKey"
       responses:
         "200":
           description: The content

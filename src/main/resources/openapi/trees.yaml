@@ -147,6 +147,7 @@ paths:
       x-permission: data:read
       parameters:
         - {name: key, in: query, required: true, description: File key, schema: {type: string}}
+        - $ref: "#/components/parameters/LinkKey"
         - name: Range
           in: header
           description: "A single range: bytes=first-last, bytes=first- or bytes=-suffix"

@@ -38,6 +38,9 @@ public final class AccessVerticle extends VerticleBase {
   /// An expired credential stays listed for a while, to explain why a client stopped working.
   private static final Duration EXPIRED_CREDENTIAL_RETENTION = Duration.ofDays(30);
 
+  /// Counted from the session's expiry, which a node with a slow clock may not have reached.
+  private static final Duration ENDED_SESSION_RETENTION = Duration.ofDays(1);
+
   private @Nullable FeatureDatabase database;
 
   @Override
@@ -75,22 +78,23 @@ public final class AccessVerticle extends VerticleBase {
         new CredentialResolver(
             credentials, index, issuer, initial, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
-    var sessions = new BrowserSessionCodec(keys, env.clock());
+    var sessionCodec = new BrowserSessionCodec(keys, env.clock());
+    var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver);
     var failedLogins =
         new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
     var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
     return initial
         .load()
         .compose(_ -> index.refresh())
+        .compose(_ -> sessions.copyEnded())
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
           bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
           bus.handle(
               AccessContract.OPEN_BROWSER_SESSION,
-              token -> Future.succeededFuture(sessions.issue(token)));
-          bus.handle(
-              AccessContract.FIND_BROWSER_SESSION,
-              session -> resolver.findToken(sessions.open(session.secret())));
+              request -> Future.succeededFuture(sessionCodec.issue(request)));
+          bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
+          bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
           bus.handle(AccessContract.CREATE_USER, users::create);
           bus.handle(AccessContract.LIST_USERS, _ -> users.list());
@@ -116,7 +120,10 @@ public final class AccessVerticle extends VerticleBase {
                   audit.expire(
                       env.clock().instant().minusMillis(request.ageMillis()), request.dryRun()));
           var fileCheck =
-              new PeriodicJob(env, TaskKind.CREDENTIAL_FILE_CHECK, initial::dropRevoked)
+              new PeriodicJob(
+                      env,
+                      TaskKind.CREDENTIAL_FILE_CHECK,
+                      () -> Future.join(initial.dropRevoked(), sessions.copyEnded()))
                   .every(REVOCATION_CHECK_INTERVAL)
                   .start();
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> fileCheck.runNow());
@@ -124,7 +131,7 @@ public final class AccessVerticle extends VerticleBase {
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
               configured -> resolver.setConfiguredToken(configured.adminToken()));
-          new PeriodicJob(env, TaskKind.CREDENTIAL_PURGE, () -> purge(credentials, env))
+          new PeriodicJob(env, TaskKind.CREDENTIAL_PURGE, () -> purge(credentials, sessions, env))
               .every(PURGE_INTERVAL)
               .withBackoff()
               .start();
@@ -132,8 +139,11 @@ public final class AccessVerticle extends VerticleBase {
         });
   }
 
-  private static Future<?> purge(CredentialRepository credentials, RuntimeEnvironment env) {
-    return credentials.removeExpiredBefore(
-        env.clock().instant().minus(EXPIRED_CREDENTIAL_RETENTION));
+  private static Future<?> purge(
+      CredentialRepository credentials, BrowserSessionHandler sessions, RuntimeEnvironment env) {
+    var now = env.clock().instant();
+    return Future.join(
+        credentials.removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION)),
+        sessions.removeExpiredBefore(now.minus(ENDED_SESSION_RETENTION)));
   }
 }

@@ -3,7 +3,8 @@ package io.kintsugi.access;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
-import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -14,11 +15,11 @@ import java.time.Instant;
 import java.time.InstantSource;
 
 /// Issues and opens browser sessions. A session is the hash of a token and an expiry time,
-/// encrypted with the cluster key. It needs no storage, so it works on every node and after a
-/// restart. It does not contain the token, and it ends when the token is revoked.
+/// encrypted with the cluster key and bound to the session id. It needs no storage, so it works on
+/// every node and after a restart. It does not contain the token.
 final class BrowserSessionCodec {
   static final Duration LIFETIME = Duration.ofHours(12);
-  private static final String PURPOSE = "browser-session";
+  private static final String PURPOSE = "browser-session/";
 
   record Content(String tokenSha256, Instant expires) {}
 
@@ -30,16 +31,20 @@ final class BrowserSessionCodec {
     this.clock = clock;
   }
 
-  BrowserSession issue(FindToken token) {
-    var content = JsonCodec.encode(new Content(token.sha256(), clock.instant().plus(LIFETIME)));
-    return new BrowserSession(SecretCipher.wrap(keys, PURPOSE, content), LIFETIME.toSeconds());
+  BrowserSession issue(OpenBrowserSession request) {
+    var content =
+        JsonCodec.encode(new Content(request.tokenSha256(), clock.instant().plus(LIFETIME)));
+    return new BrowserSession(
+        SecretCipher.wrap(keys, PURPOSE + request.sessionId(), content), LIFETIME.toSeconds());
   }
 
-  /// Returns the session's token. Throws AUTH_ERROR if the session is forged or has expired.
-  FindToken open(String secret) {
+  /// Throws AUTH_ERROR if the session is forged or has expired.
+  Content open(BrowserSessionRef session) {
     Content content;
     try {
-      var json = new String(SecretCipher.unwrap(keys, PURPOSE, secret), UTF_8);
+      var json =
+          new String(
+              SecretCipher.unwrap(keys, PURPOSE + session.sessionId(), session.secret()), UTF_8);
       content = JsonCodec.decode(json, Content.class);
     } catch (IllegalArgumentException e) {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session is not valid. Sign in again.")
@@ -48,6 +53,6 @@ final class BrowserSessionCodec {
     if (!clock.instant().isBefore(content.expires())) {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session has expired. Sign in again.");
     }
-    return new FindToken(content.tokenSha256());
+    return content;
   }
 }

@@ -45,9 +45,17 @@ final class CredentialResolver {
     configuredTokenHash = token == null ? null : Digests.sha256Hex(token);
   }
 
+  boolean worksWithoutDatabase(FindToken token) {
+    return isConfigured(token) || initialCredentials.findToken(token.sha256()).isPresent();
+  }
+
+  private boolean isConfigured(FindToken token) {
+    return configuredTokenHash != null
+        && Digests.constantTimeEquals(configuredTokenHash, token.sha256());
+  }
+
   Future<Principal> findToken(FindToken request) {
-    if (configuredTokenHash != null
-        && Digests.constantTimeEquals(configuredTokenHash, request.sha256())) {
+    if (isConfigured(request)) {
       return Future.succeededFuture(Principal.administrator("configured"));
     }
     var lookup = findIndexed(request.sha256(), repository::findToken);

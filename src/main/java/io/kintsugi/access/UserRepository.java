@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.sql.FeatureDatabase;
 import io.vertx.core.Future;
@@ -15,8 +16,11 @@ import io.vertx.sqlclient.RowSet;
 import java.util.Arrays;
 import java.util.List;
 
-/// Creates, lists and removes users.
+/// Creates, lists and removes users. A name is never given to a second user.
 final class UserRepository {
+  /// The value of `aws:userid` for an unsigned request.
+  private static final String ANONYMOUS_USER_ID = "anonymous";
+
   private final FeatureDatabase db;
 
   UserRepository(FeatureDatabase db) {
@@ -24,19 +28,41 @@ final class UserRepository {
   }
 
   Future<User> create(CreateUser request) {
-    AccessValidator.requireUserName("name", request.name());
+    var name = request.name();
+    AccessValidator.requireUserName("name", name);
+    if (name.equals(ANONYMOUS_USER_ID)) {
+      throw unavailableName(name, "bucket policies use this name for unsigned requests");
+    }
     return db.query(
-            "INSERT INTO app_user (name, permissions) VALUES ($1, $2)"
+            "WITH claimed AS (INSERT INTO used_user_name VALUES ($1)"
+                + " ON CONFLICT DO NOTHING RETURNING name)"
+                + " INSERT INTO app_user (name, permissions) SELECT name, $2 FROM claimed"
                 + " ON CONFLICT DO NOTHING RETURNING *",
-            request.name(),
+            name,
             toLabels(request.permissions()))
-        .map(rows -> {
-          if (rows.size() == 0) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT, "User " + request.name() + " already exists");
-          }
-          return toUser(rows.iterator().next());
-        });
+        .compose(rows ->
+            rows.size() == 0
+                ? explainConflict(name)
+                : Future.succeededFuture(toUser(rows.iterator().next())));
+  }
+
+  private Future<User> explainConflict(String name) {
+    return db.query("SELECT FROM app_user WHERE name = $1", name)
+        .compose(rows ->
+            Future.failedFuture(
+                rows.size() > 0
+                    ? KintsugiException.of(FailureCode.CONFLICT, "User " + name + " already exists")
+                    : unavailableName(
+                        name,
+                        "a removed user had this name, and policies, ACLs and owners may still"
+                            + " refer to it")));
+  }
+
+  private static KintsugiException unavailableName(String name, String reason) {
+    return KintsugiException.of(
+        FailureCode.CONFLICT,
+        "Cannot create user %s: %s. Choose another name.".formatted(name, reason),
+        FailureReason.NAME_RESERVED);
   }
 
   Future<User> get(String name) {

@@ -22,7 +22,12 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
   static final List<BackupScope> ALL =
       List.of(
           new BackupScope(
-              "access", new Replace(), Map.of("audit_entry", new MergeLog("time, seq"))),
+              "access",
+              new Replace(),
+              Map.of(
+                  "audit_entry", new MergeLog("time, seq"),
+                  "ended_session", new AddMissing("true"),
+                  "used_user_name", new AddMissing("true"))),
           // Restoring the outbox would send old notifications again.
           new BackupScope("alert", new Replace(), Map.of("outbox", new Omit())),
           // The journal covers the rest of the catalog, or scans rediscover it.

@@ -1,5 +1,6 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.rest.support.BrowserIsolationHeaders;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
@@ -63,8 +64,6 @@ final class DashboardAssets {
   private static void addHeaders(RoutingContext context) {
     context
         .response()
-        .putHeader("Content-Security-Policy", CONTENT_SECURITY_POLICY)
-        .putHeader("Cross-Origin-Opener-Policy", "same-origin")
-        .putHeader("Referrer-Policy", "same-origin");
+        .putHeader(BrowserIsolationHeaders.CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY);
   }
 }

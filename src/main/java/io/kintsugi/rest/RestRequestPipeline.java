@@ -13,6 +13,7 @@ import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.json.RestErrorCode;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.support.BrowserIsolationHeaders;
 import io.kintsugi.rest.support.PathSuggester;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -91,7 +92,7 @@ final class RestRequestPipeline {
   void onRequestStart(RoutingContext context) {
     var trace = TraceContext.newId();
     TraceContext.set(trace);
-    context.response().putHeader(REQUEST_ID, trace).putHeader("X-Content-Type-Options", "nosniff");
+    BrowserIsolationHeaders.addTo(context.response().putHeader(REQUEST_ID, trace));
     long startNanos = env.nanos();
     context.addEndHandler(_ -> onRequestEnd(context, startNanos));
     if (!isDecodable(context)) {
@@ -298,7 +299,7 @@ final class RestRequestPipeline {
     if (response.status() >= SERVER_ERROR) {
       var event = response.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
       for (var entry : logContext.entrySet()) {
-        event = event.addKeyValue(entry.getKey(), entry.getValue());
+        event = event.addKeyValue(entry.getKey(), TokenRedactor.redact(entry.getValue()));
       }
       var failure = KintsugiException.from(cause);
       event
@@ -309,7 +310,7 @@ final class RestRequestPipeline {
               context.request().method(),
               TokenRedactor.redact(context.request().path()),
               response.status(),
-              failure.text());
+              TokenRedactor.redact(failure.text()));
     }
     return response;
   }
@@ -485,7 +486,7 @@ final class RestRequestPipeline {
   private static void end(HttpServerResponse response, ErrorResponse error, JsonObject body) {
     response.setStatusCode(error.status());
     error.headers().forEach(response::putHeader);
-    end(response, JSON, body.toBuffer());
+    end(response, JSON, Buffer.buffer(TokenRedactor.redact(body.encode())));
   }
 
   private static void end(HttpServerResponse response, String type, @Nullable Buffer body) {

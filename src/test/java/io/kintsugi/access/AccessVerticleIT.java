@@ -14,6 +14,7 @@ import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
@@ -24,6 +25,7 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.S3Key;
@@ -53,6 +55,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.flywaydb.core.Flyway;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -154,6 +157,62 @@ class AccessVerticleIT {
     await()
         .ignoreExceptions()
         .until(() -> findToken("unannounced").credentialId().equals(token.credential().id()));
+  }
+
+  @Test
+  void endedSessionStaysEndedAfterARestartAndDuringAnOutage() throws SQLException {
+    createUser("app", MONITORING_READ);
+    var ofUser = openSession("of-user", issue(TOKEN, "app", null).secret());
+    var ended = openSession("ended", CONFIGURED_TOKEN);
+    var open = openSession("open", CONFIGURED_TOKEN);
+    client.request(AccessContract.END_BROWSER_SESSION, ended);
+    client.request(AccessContract.END_BROWSER_SESSION, new BrowserSessionRef("open", "forged"));
+    restart();
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ended));
+    assertThat(findSession(ofUser).user()).isEqualTo("app");
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ofUser));
+
+    query(database, "ALTER TABLE access.ended_session RENAME TO unreadable");
+    assertThat(findSession(open).user()).isEqualTo("admin");
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ended));
+  }
+
+  private BrowserSessionRef openSession(String id, String token) {
+    var request = new OpenBrowserSession(id, Digests.sha256Hex(token));
+    return new BrowserSessionRef(
+        id, client.request(AccessContract.OPEN_BROWSER_SESSION, request).secret());
+  }
+
+  private Principal findSession(BrowserSessionRef session) {
+    return client.request(AccessContract.FIND_BROWSER_SESSION, session);
+  }
+
+  @Test
+  void upgradeReservesTheNamesOfUsersThatTheAuditLogRemembers() throws SQLException {
+    vertx.undeploy(deployment).await();
+    database = TestPostgres.freshDatabase();
+    Flyway.configure()
+        .dataSource(database.jdbcUrl(), database.user(), database.password())
+        .locations("classpath:db/access")
+        .schemas("access")
+        .target("1")
+        .load()
+        .migrate();
+    query(
+        database,
+        """
+        INSERT INTO access.app_user VALUES ('existing', '{}');
+        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target, outcome)
+        VALUES ('1', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/gone name=gone permissions=[]', 'OK'),
+               ('2', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/typo', 'NOT_FOUND')
+        """);
+    deploy();
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("existing"));
+
+    assertFails(FailureCode.CONFLICT, () -> createUser("gone"));
+    assertFails(FailureCode.CONFLICT, () -> createUser("existing"));
+    createUser("typo");
   }
 
   @Test

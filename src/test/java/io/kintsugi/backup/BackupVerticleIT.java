@@ -101,6 +101,28 @@ class BackupVerticleIT {
   }
 
   @Test
+  void restoreForgetsNoUserNameAndNoEndedSession() throws Exception {
+    sql(
+        """
+        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target, outcome)
+        VALUES ('1', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/audited name=audited', 'OK');
+        DELETE FROM access.used_user_name;
+        INSERT INTO access.used_user_name VALUES ('removed')
+        """);
+    var backup = backup();
+    sql(
+        """
+        TRUNCATE access.used_user_name, access.audit_entry;
+        INSERT INTO access.app_user VALUES ('later', '{}');
+        INSERT INTO access.ended_session VALUES ('s1', now())
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(name, ' ' ORDER BY name) FROM access.used_user_name"))
+        .isEqualTo("admin audited later removed zoë");
+    assertThat(sql("SELECT id FROM access.ended_session")).isEqualTo("s1");
+  }
+
+  @Test
   void restoreMergesAuditLogChronologically() throws Exception {
     audit("first", 30);
     audit("second", 20);

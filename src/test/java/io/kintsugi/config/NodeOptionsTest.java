@@ -58,7 +58,8 @@ class NodeOptionsTest {
     assertThat(resolve(env("[s3]\nmax_lock_retention = \"2d\"\n")).maxLockRetentionMillis())
         .isEqualTo(172_800_000);
     for (var invalid : List.of("0d", "10y", "30")) {
-      assertRejected(env("", "KINTSUGI_S3_MAX_LOCK_RETENTION", invalid), List.of(), "number of days");
+      assertRejected(
+          env("", "KINTSUGI_S3_MAX_LOCK_RETENTION", invalid), List.of(), "number of days");
     }
   }
 

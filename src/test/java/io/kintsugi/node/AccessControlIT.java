@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.rest.OpenApiValidator;
 import io.kintsugi.rest.RestTestClient;
@@ -24,6 +25,8 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -81,7 +84,7 @@ class AccessControlIT {
           "GET /openapi.json",
           "GET /docs",
           "GET /docs/{file}",
-          // Signing out only clears the browser's cookie.
+          // Signing out must work after the token was revoked, and ends only the caller's session.
           "DELETE /api/v1/session");
 
   /// The operations other than GET that change nothing, and so may have a read permission.
@@ -121,7 +124,7 @@ class AccessControlIT {
     adminKey = new Key(printed("AWS_ACCESS_KEY_ID"), printed("AWS_SECRET_ACCESS_KEY"));
     secrets.addAll(List.of(adminToken, adminKey.secretKey()));
 
-    var levels = JsonObject.of("rest", "trace", "s3", "trace", "access", "trace", "web", "trace");
+    var levels = JsonObject.of("root", "trace");
     admin("PUT", "/admin/logging", JsonObject.of("levels", levels));
     var files = temp.resolve("files");
     Files.createDirectories(files.resolve("photos"));
@@ -764,6 +767,85 @@ class AccessControlIT {
   }
 
   @Test
+  void nameOfARemovedUserIsNotGivenOutAgain() {
+    admin("POST", "/api/v1/users", JsonObject.of("name", "carol"));
+    admin("DELETE", "/api/v1/users/carol", null);
+    for (var name : List.of("carol", "anonymous")) {
+      var refused = call("POST", "/api/v1/users", JsonObject.of("name", name).encode(), adminToken);
+      assertThat(refused.status()).isEqualTo(409);
+      assertThat(refused.json().getJsonObject("details").getString("what"))
+          .isEqualTo("name-reserved");
+    }
+    for (var name : List.of("Carol", "carol ", "AllUsers", "*")) {
+      var body = JsonObject.of("name", name).encode();
+      assertThat(call("POST", "/api/v1/users", body, adminToken).status()).as(name).isEqualTo(400);
+    }
+  }
+
+  @Test
+  void recreatedBucketOrTreeInheritsNothing() throws Exception {
+    Files.createDirectories(node.data().resolveSibling("files/reused"));
+    var sources = JsonArray.of(JsonObject.of("origin", "nas", "path", "reused"));
+    var tree = JsonObject.of("sources", sources, "writes", true);
+    var quota = JsonObject.of("quota", JsonObject.of("max_objects", 12_345));
+    try (var store = s3(adminKey)) {
+      var s3 = store.client();
+      for (var path : List.of("/api/v1/buckets/reused", "/api/v1/trees/reused")) {
+        boolean isTree = path.contains("trees");
+        admin("PUT", path, isTree ? tree : quota);
+        s3.putBucketPolicy(
+            r -> r.bucket("reused").policy(allowEveryone("s3:GetObject", "arn:aws:s3:::reused/*")));
+        var rule = CORSRule.builder().allowedOrigins("*").allowedMethods("GET").build();
+        s3.putBucketCors(r -> r.bucket("reused").corsConfiguration(c -> c.corsRules(rule)));
+        s3.createMultipartUpload(r -> r.bucket("reused").key("private"));
+        admin("DELETE", path, null);
+
+        assertThat(admin("PUT", path, isTree ? tree : new JsonObject()).encode())
+            .doesNotContain("12345");
+        assertThatThrownBy(() -> s3.getBucketPolicy(r -> r.bucket("reused")))
+            .hasMessageContaining("404");
+        assertThatThrownBy(() -> s3.getBucketCors(r -> r.bucket("reused")))
+            .hasMessageContaining("404");
+        assertThat(s3.listMultipartUploads(r -> r.bucket("reused")).uploads()).as(path).isEmpty();
+        admin("DELETE", path, null);
+      }
+    }
+  }
+
+  /// [#noSecretAppearsInLogsErrorsOrListings] looks for the secrets in the responses and the log.
+  @Test
+  void credentialsInAnyPlaceOfARequestAreNotRepeated() {
+    var secret = "misplaced-credential";
+    secrets.add(secret);
+    var names =
+        List.of(
+            "cookie",
+            "proxy-authorization",
+            "x-amz-security-token",
+            "x-amz-server-side-encryption-customer-key",
+            "x-forwarded-access-token");
+    var now = SigV4.TIMESTAMP_FORMAT.format(Instant.now().atOffset(ZoneOffset.UTC));
+    var headers =
+        new ArrayList<>(List.of("x-amz-date", now, "x-amz-content-sha256", "UNSIGNED-PAYLOAD"));
+    names.forEach(name -> headers.addAll(List.of(name, secret)));
+    headers.add("Authorization");
+    headers.add(
+        "AWS4-HMAC-SHA256 Credential=%s/%s/us-east-1/s3/aws4_request, SignedHeaders=authorization;host;%s, Signature=%s"
+            .formatted(adminKey.accessKey(), now.substring(0, 8), String.join(";", names), secret));
+    try (var s3 = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      for (var method : List.of("GET", "PUT", "OPTIONS", "TRACE")) {
+        var path = "/mine/file?X-Amz-Security-Token=" + secret;
+        var response = s3.call(method, path, null, headers.toArray(String[]::new)).response();
+        errorBodies.add(response.headers().map() + response.body());
+      }
+    }
+    assertThat(errorBodies).anyMatch(body -> body.contains("cookie:REDACTED"));
+    for (var path : List.of("/api/v1/users?token=", "/eventbus/info?link_key=", "/admin/scan/")) {
+      call("GET", path + adminToken, null, adminToken);
+    }
+  }
+
+  @Test
   void invalidInputIsRejectedAsAClientError() {
     for (var body :
         List.of(
@@ -892,7 +974,7 @@ class AccessControlIT {
     var template =
         target
             .replaceAll("\\?.*", "")
-            .replaceAll("/(users|trees)/[^/]+", "/$1/{name}")
+            .replaceAll("/(users|trees|buckets)/[^/]+", "/$1/{name}")
             .replaceAll("/(tokens|keys)/[^/]+", "/$1/{id}");
     openApi.assertConforms(method, template, response.status(), response.json());
     return requireNonNull(response.data());

@@ -5,18 +5,28 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.rest.OpenApiValidator;
 import io.kintsugi.rest.RestTestClient;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.URI;
 import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -30,6 +40,12 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
+import org.openqa.selenium.WindowType;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3Client;
 
 /// Uses the dashboard of a node in `serve` mode through Chromium (D4, F7). The page is loaded once;
 /// [#assertPageWasNotReloadedOrTakenOver] checks that.
@@ -39,6 +55,7 @@ class DashboardIT {
   private static final String MARKUP = "<img src=x onerror=window.intact=false>";
   private static final String PHOTOS = "/api/v1/buckets/photos";
   private static final String ALERTS = "/api/v1/monitoring/alerts";
+  private static final String KEY = "X-Session-Key";
   private static final int LAST = Integer.MAX_VALUE;
 
   private Path temp;
@@ -199,7 +216,7 @@ class DashboardIT {
 
     // Navigating to the content, as a link in an e-mail would, must download it.
     var path = PHOTOS + "/content?key=" + URLEncoder.encode(name, UTF_8);
-    browser.driver().executeScript("location.href = arguments[0]", path);
+    browser.driver().executeScript("location.href = document.getElementById('download').href");
     await()
         .atMost(Duration.ofSeconds(60))
         .untilAsserted(() ->
@@ -324,14 +341,15 @@ class DashboardIT {
         .executeAsyncScript(
             """
             const done = arguments[0];
+            const query = '?link_key=' + JSON.parse(localStorage.session).link_key;
             const received = (window.received = new Set());
-            const ws = new WebSocket(`ws://${location.host}/api/v1/monitoring/events`);
+            const ws = new WebSocket(`ws://${location.host}/api/v1/monitoring/events${query}`);
             ws.onmessage = (event) => {
               const data = JSON.parse(event.data);
               received.add(`plain ${data.type} ${data.data.title}`);
             };
             const ready = ['websocket', 'xhr-streaming'].map((transport) => new Promise((resolve) => {
-              const bus = new EventBus('/eventbus', { transports: [transport] });
+              const bus = new EventBus('/eventbus' + query, { transports: [transport] });
               // The refusal of the second address shows that the first has been registered.
               bus.onerror = resolve;
               bus.onopen = () => {
@@ -362,26 +380,191 @@ class DashboardIT {
     assertThat(cookie.getSameSite()).isEqualTo("Strict");
     assertThat(cookie.getValue()).doesNotContain(browserToken.getString("token"));
     var header = cookie.getName() + "=" + cookie.getValue();
+    var key = storedKey("session_key");
     var own = node.httpUrl();
 
-    assertThat(rest.call("PUT", PHOTOS, "{}", "Cookie", header, "Origin", own).status())
+    assertThat(rest.call("PUT", PHOTOS, "{}", "Cookie", header, KEY, key, "Origin", own).status())
         .isEqualTo(200);
     assertThat(
             List.of(
-                rest.call("PUT", PHOTOS, "{}", "Cookie", header),
-                rest.call("PUT", PHOTOS, "{}", "Cookie", header, "Origin", node.s3Url()),
-                rest.call("PUT", PHOTOS, "{}", "Cookie", header, "Origin", "null"),
-                rest.call("GET", PHOTOS, null, "Cookie", header, "Sec-Fetch-Site", "same-site"),
-                rest.call("GET", "/eventbus/info", null, "Cookie", header, "Origin", node.s3Url())))
+                rest.call("PUT", PHOTOS, "{}", "Cookie", header, KEY, key),
+                rest.call("PUT", PHOTOS, "{}", "Cookie", header, KEY, key, "Origin", node.s3Url()),
+                rest.call("PUT", PHOTOS, "{}", "Cookie", header, KEY, key, "Origin", "null"),
+                rest.call(
+                    "GET", PHOTOS, null, "Cookie", header, KEY, key, "Sec-Fetch-Site", "same-site"),
+                rest.call(
+                    "GET",
+                    "/eventbus/info",
+                    null,
+                    "Cookie",
+                    header,
+                    KEY,
+                    key,
+                    "Origin",
+                    node.s3Url())))
         .extracting(RestTestClient.Response::status)
         .containsOnly(403);
     assertThat(
             List.of(
-                rest.call("POST", "/api/v1/session", null, "Cookie", header, "Origin", own),
+                rest.call(
+                    "POST", "/api/v1/session", null, "Cookie", header, KEY, key, "Origin", own),
                 call(cookie.getValue(), "GET", PHOTOS, null)))
         .as("a session can neither be renewed nor used as a token")
         .extracting(RestTestClient.Response::status)
         .containsOnly(401);
+  }
+
+  @Test
+  void eachSecretAloneIsUselessAndTheLinkKeyOnlyDownloadsAndListens() {
+    var cookie = sessionCookie();
+    var link = "link_key=" + storedKey("link_key");
+    var content = PHOTOS + "/content?key=secret&";
+    admin("PUT", content, "text");
+    var own = node.httpUrl();
+    var otherSession = admin("POST", "/api/v1/session", null).getString("session_key");
+
+    for (var path :
+        List.of(content, "/eventbus/info?", "/api/v1/monitoring/events?", PHOTOS + "?")) {
+      assertThat(
+              List.of(
+                  rest.call("GET", path, null, "Cookie", cookie, "Origin", own),
+                  rest.call("GET", path, null, "Cookie", cookie, KEY, otherSession),
+                  rest.call("GET", path, null, "Cookie", cookie, KEY, storedKey("link_key")),
+                  rest.call("GET", path, null, KEY, storedKey("session_key")),
+                  rest.call("GET", path + link, null)))
+          .as(path)
+          .extracting(RestTestClient.Response::status)
+          .containsOnly(401);
+    }
+    assertThat(rest.call("GET", content + link, null, "Cookie", cookie).status()).isEqualTo(200);
+    assertThat(
+            List.of(
+                rest.call("PUT", content + link, "x", "Cookie", cookie, "Origin", own),
+                rest.call("GET", "/api/v1/tokens?" + link, null, "Cookie", cookie),
+                rest.call("GET", "/eventbus/../api/v1/tokens?" + link, null, "Cookie", cookie)))
+        .extracting(RestTestClient.Response::status)
+        .containsOnly(401);
+  }
+
+  @Test
+  void secondTabIsSignedInAndApiViewerWorksUnderItsPolicy() {
+    inNewTab(
+        node.httpUrl(),
+        () -> {
+          browser.awaitText("#connection", "Live");
+          browser.takeConsoleErrors();
+          browser.click("API reference");
+          browser.awaitText("#viewer", "/status/health");
+          browser.driver().findElement(By.cssSelector(".opblock-summary-control")).click();
+          browser.awaitText(".opblock-body", "Example Value");
+          assertThat(browser.takeConsoleErrors()).isEmpty();
+          return "";
+        });
+    assertThat(rest.get("/docs").header("content-security-policy")).contains("default-src 'none'");
+    for (var path : List.of("/", "/docs", "/eventbus/iframe.html", "/api/v1/trees/t/content")) {
+      var response = call(adminToken, "GET", path, null);
+      assertThat(response.header("content-security-policy")).contains("frame-ancestors 'none'");
+      assertThat(response.header("cross-origin-opener-policy")).isEqualTo("same-origin");
+    }
+  }
+
+  private String storedKey(String name) {
+    return String.valueOf(
+        browser
+            .driver()
+            .executeScript("return JSON.parse(localStorage.session)[arguments[0]]", name));
+  }
+
+  /// The page asks the S3 gateway to echo its cookies, and whoever receives them tries to create a
+  /// token. It also calls, frames and opens the dashboard, and tries to replace its cookie.
+  @Test
+  void tenantPageOnS3PortCannotTakeTheSession() throws Exception {
+    admin("POST", "/api/v1/users", "{\"name\": \"mallory\"}");
+    var key =
+        admin("POST", "/api/v1/keys", "{\"user\": \"mallory\", \"grants\": {\"site\": \"owner\"}}");
+    var credentials =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+    var now = SigV4.TIMESTAMP_FORMAT.format(Instant.now().atOffset(ZoneOffset.UTC));
+    var echo =
+        "/site/x?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-SignedHeaders=cookie%3Bhost"
+            + "&X-Amz-Expires=3600&X-Amz-Signature=0&X-Amz-Date=%s&X-Amz-Credential=%s/%s"
+                .formatted(now, credentials.accessKeyId(), now.substring(0, 8))
+            + "/us-east-1/s3/aws4_request";
+    var page =
+        """
+        <pre id="loot"></pre><iframe src="REST/"></iframe><iframe src="REST/docs"></iframe>
+        <script type="module">
+        const loot = [await (await fetch('ECHO')).text(), document.cookie, JSON.stringify(localStorage)];
+        await fetch('REST/api/v1/tokens', {method: 'POST', mode: 'no-cors', credentials: 'include'})
+          .catch(() => {});
+        loot.push(await new Promise((resolve) => {
+          const socket = new WebSocket('REST/api/v1/monitoring/events'.replace('http', 'ws'));
+          socket.onopen = () => resolve('socket open');
+          socket.onerror = () => resolve('socket refused');
+        }));
+        for (const name of ['kintsugi_session', 'kintsugi_session_' + new URL('REST').port]) {
+          document.cookie = name + '=tossed; path=/api';
+        }
+        document.getElementById('loot').textContent = loot.join(' ') + ' done';
+        </script>
+        """
+            .replace("REST", node.httpUrl())
+            .replace("ECHO", echo);
+    try (var s3 =
+        S3Client.builder()
+            .endpointOverride(URI.create(node.s3Url()))
+            .region(Region.US_EAST_1)
+            .forcePathStyle(true)
+            .credentialsProvider(StaticCredentialsProvider.create(credentials))
+            .build()) {
+      s3.createBucket(b -> b.bucket("site").objectOwnership("ObjectWriter"));
+      s3.putObject(
+          b -> b.bucket("site").key("index.html").contentType("text/html").acl("public-read"),
+          RequestBody.fromString(page));
+    }
+    var cookie = sessionCookie();
+    var tokens = admin("GET", "/api/v1/tokens", null);
+
+    var loot =
+        inNewTab(
+            node.s3Url() + "/site/index.html",
+            () -> {
+              browser.awaitText("#loot", "done");
+              var text = textOf("#loot");
+              for (int frame = 0; frame < 2; frame++) {
+                browser.driver().switchTo().frame(frame);
+                text += " frame=" + browser.driver().executeScript("return location.protocol");
+                browser.driver().switchTo().defaultContent();
+              }
+              return text;
+            });
+
+    var stolen = loot.replaceFirst("(?s).*cookie:([^&]*).*", "$1");
+    var minted =
+        rest.call("POST", "/api/v1/tokens", "{}", "Cookie", stolen, "Origin", node.httpUrl());
+    assertThat(minted.status()).as("creating a token with %s", loot).isEqualTo(401);
+    assertThat(loot)
+        .contains("SignatureDoesNotMatch", "socket refused")
+        .doesNotContain(cookie.substring(cookie.indexOf('=') + 1), "frame=http", "link_key");
+    assertThat(admin("GET", "/api/v1/tokens", null)).isEqualTo(tokens);
+    open("keys");
+    browser.awaitText("main", "mallory");
+  }
+
+  private String sessionCookie() {
+    var cookie = browser.driver().manage().getCookies().iterator().next();
+    return cookie.getName() + "=" + cookie.getValue();
+  }
+
+  private String inNewTab(String url, Supplier<String> action) {
+    var first = browser.driver().getWindowHandle();
+    browser.driver().switchTo().newWindow(WindowType.TAB).get(url);
+    try {
+      return action.get();
+    } finally {
+      browser.driver().close();
+      browser.driver().switchTo().window(first);
+    }
   }
 
   @Test
@@ -429,13 +612,14 @@ class DashboardIT {
   }
 
   @Test
-  @Order(LAST - 1)
+  @Order(LAST - 2)
   void reconnectsAfterRestart() throws Exception {
     open("");
     browser
         .driver()
         .executeAsyncScript(
-            "new SockJS('/eventbus', null, {transports: 'xhr-streaming'}).onopen = () => arguments[0]()");
+            "new SockJS(arguments[0], null, {transports: 'xhr-streaming'}).onopen = () => arguments[1]()",
+            "/eventbus?link_key=" + storedKey("link_key"));
     assertThat(node.terminate())
         .as("event clients must not delay a shutdown")
         .isLessThan(Duration.ofSeconds(20));
@@ -446,6 +630,43 @@ class DashboardIT {
     createAlert("After the restart");
     browser.awaitText("#activity", "After the restart");
     assertPageWasNotReloadedOrTakenOver();
+  }
+
+  @Test
+  @Order(LAST - 1)
+  void signingOutEndsACopiedSessionAndItsEventConnection() throws Exception {
+    var cookie = sessionCookie();
+    var key = storedKey("session_key");
+    var events = "/api/v1/monitoring/events?link_key=" + storedKey("link_key");
+    var closed = new CompletableFuture<Integer>();
+    var listener =
+        new WebSocket.Listener() {
+          @Override
+          public CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
+            closed.complete(status);
+            return closed;
+          }
+        };
+    try (var http = HttpClient.newHttpClient()) {
+      var socket =
+          http.newWebSocketBuilder()
+              .header("Cookie", cookie)
+              .buildAsync(URI.create(node.httpUrl().replace("http", "ws") + events), listener)
+              .join();
+      try {
+        browser.click("Sign out");
+        browser.awaitText("h1", "Sign in");
+        assertThat(closed.get(60, TimeUnit.SECONDS)).isEqualTo(1008);
+      } finally {
+        socket.abort();
+      }
+    }
+    assertThat(rest.call("GET", PHOTOS, null, "Cookie", cookie, KEY, key).status()).isEqualTo(401);
+
+    browser.type("[name=token]", browserToken.getString("token"), Keys.ENTER);
+    browser.awaitText("#connection", "Live");
+    browser.driver().navigate().refresh();
+    browser.awaitText("#connection", "Live");
   }
 
   @Test

@@ -5,10 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.rest.RestTestClient;
-import java.util.function.Supplier;
+import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -417,18 +416,30 @@ class TaggingAndObjectLockIT {
   void capRefusesEveryLongerRetentionAndKeepsExistingOnes() throws Exception {
     var refused = "400 InvalidRetentionPeriod";
     createLocked("capped");
-    var version = put("capped", "k", r -> r.objectLockMode("GOVERNANCE").objectLockRetainUntilDate(LATER));
-    Supplier<String> startUpload = () ->
-        s3.createMultipartUpload(r -> r.bucket("capped").key("parts").objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)).uploadId();
-    var earlierUpload = startUpload.get();
+    var version =
+        put("capped", "k", r -> r.objectLockMode("GOVERNANCE").objectLockRetainUntilDate(LATER));
+    var earlierUpload = startLockedUpload();
     setDefaultRetention("capped", "COMPLIANCE", 31);
     setCap("30d");
     try {
-      assertError(refused, () -> put("capped", "new", r -> r.objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)));
-      assertError(refused, () -> s3.copyObject(r ->
-          r.sourceBucket("capped").sourceKey("k").destinationBucket("capped").destinationKey("new")
-              .objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)));
-      assertError(refused, startUpload::get);
+      assertError(
+          refused,
+          () ->
+              put(
+                  "capped",
+                  "new",
+                  r -> r.objectLockMode("COMPLIANCE").objectLockRetainUntilDate(LATER)));
+      assertError(
+          refused,
+          () ->
+              s3.copyObject(r ->
+                  r.sourceBucket("capped")
+                      .sourceKey("k")
+                      .destinationBucket("capped")
+                      .destinationKey("new")
+                      .objectLockMode("COMPLIANCE")
+                      .objectLockRetainUntilDate(LATER)));
+      assertError(refused, TaggingAndObjectLockIT::startLockedUpload);
       assertError(refused, () -> completeUpload("capped", "parts", earlierUpload));
       assertThat(postLockedForm("capped")).contains("InvalidRetentionPeriod", "maximum of 30 days");
       assertError(refused, () -> setRetention("capped", "GOVERNANCE", LATER.plusSeconds(1), false));
@@ -450,6 +461,15 @@ class TaggingAndObjectLockIT {
     }
   }
 
+  private static String startLockedUpload() {
+    return s3.createMultipartUpload(r ->
+            r.bucket("capped")
+                .key("parts")
+                .objectLockMode("COMPLIANCE")
+                .objectLockRetainUntilDate(LATER))
+        .uploadId();
+  }
+
   private static void setCap(String cap) throws IOException {
     long before = reloadCount();
     Files.writeString(config, "[s3]\nmax_lock_retention = \"" + cap + "\"\n");
@@ -457,15 +477,20 @@ class TaggingAndObjectLockIT {
   }
 
   private static long reloadCount() {
-    return node.outputLines().stream().filter(line -> line.contains("applied=[s3.max_lock_retention]")).count();
+    return node.outputLines().stream()
+        .filter(line -> line.contains("applied=[s3.max_lock_retention]"))
+        .count();
   }
 
   private static String postLockedForm(String bucket) {
-    s3.putBucketPolicy(r -> r.bucket(bucket).policy(
-        """
-        {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
-          "Action": ["s3:PutObject", "s3:PutObjectRetention"], "Resource": "arn:aws:s3:::%s/*"}]}
-        """.formatted(bucket)));
+    s3.putBucketPolicy(r ->
+        r.bucket(bucket)
+            .policy(
+                """
+                {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
+                  "Action": ["s3:PutObject", "s3:PutObjectRetention"], "Resource": "arn:aws:s3:::%s/*"}]}
+                """
+                    .formatted(bucket)));
     var field = "--b\r\nContent-Disposition: form-data; name=\"%s\"\r\n\r\n%s\r\n";
     var form =
         field.formatted("key", "new")
@@ -474,7 +499,10 @@ class TaggingAndObjectLockIT {
             + field.formatted("file", "content")
             + "--b--\r\n";
     try (var client = new RestTestClient(URI.create(node.s3Url()).getPort())) {
-      return client.call("POST", "/" + bucket, form, "Content-Type", "multipart/form-data; boundary=b").response().body();
+      return client
+          .call("POST", "/" + bucket, form, "Content-Type", "multipart/form-data; boundary=b")
+          .response()
+          .body();
     }
   }
 

@@ -82,6 +82,12 @@ class RestVerticleTest extends RestFixture {
                 "localhost:" + port,
                 "Origin: http://localhost:" + port + "\r\n"))
         .contains(" 200 ");
+    assertThat(
+            raw("GET /eventbus/iframe.html", "localhost:" + port, "Sec-Fetch-Site: same-site\r\n"))
+        .as("a frame or an image on the S3 port")
+        .contains(" 403 ");
+    assertThat(raw("GET /admin/scan", "localhost:" + port, "Sec-Fetch-Site: same-site\r\n"))
+        .contains(" 403 ");
     assertThat(raw("GET /livez", "evil.example", "")).contains(" 200 ");
     assertThat(stubs.wasCalled(ScanContract.LIST_SCANS)).isTrue();
   }

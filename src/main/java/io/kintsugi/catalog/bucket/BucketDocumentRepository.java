@@ -1,12 +1,12 @@
 package io.kintsugi.catalog.bucket;
 
-import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.RequestBatcher;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRowMapper;
+import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.object.VersioningMode;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;

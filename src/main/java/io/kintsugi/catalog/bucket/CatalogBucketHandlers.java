@@ -3,9 +3,9 @@ package io.kintsugi.catalog.bucket;
 import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
-import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.vertx.core.json.JsonObject;
@@ -52,7 +52,8 @@ public final class CatalogBucketHandlers {
         new DurabilityReportQuery(databases.counts(), dispatcher.env())::get);
   }
 
-  private static void registerDocuments(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+  private static void registerDocuments(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
     dispatcher.handle(
         CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
         CHECK_FENCE,

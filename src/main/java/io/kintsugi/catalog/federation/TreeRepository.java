@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.federation;
 
-import io.kintsugi.catalog.object.MultipartUploadRepository;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
@@ -13,6 +12,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
@@ -186,7 +186,7 @@ public final class TreeRepository {
                 return Future.succeededFuture(new EmptyResponse());
               }
               return MultipartUploadRepository.abortStaged(tx, request.name())
-.compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request))
+                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request))
                   .map(_ -> new EmptyResponse());
             }));
   }

@@ -49,7 +49,8 @@ public final class CatalogObjectHandlers {
         request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
   }
 
-  private static void registerObjects(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+  private static void registerObjects(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
     var objects = new ObjectRepository(databases.lookups());
     dispatcher.handle(CatalogContract.FIND_OBJECT, CHECK_FENCE, objects::find);
     dispatcher.handle(CatalogContract.HEAD_OBJECT, CHECK_FENCE, objects::head);
@@ -69,8 +70,10 @@ public final class CatalogObjectHandlers {
         new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update);
   }
 
-  private static void registerUploads(CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
-    var uploads = new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
+  private static void registerUploads(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+    var uploads =
+        new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
     dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
     dispatcher.handle(

@@ -60,7 +60,11 @@ public final class CommitBatcher {
 
   private RuntimeEnvironment.@Nullable Timer lingerTimer;
 
-  public CommitBatcher(Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env, RetentionCap retentionCap) {
+  public CommitBatcher(
+      Database db,
+      KeyedSerialExecutor commitQueue,
+      RuntimeEnvironment env,
+      RetentionCap retentionCap) {
     this.retentionCap = retentionCap;
     this.db = db;
     this.commitQueue = commitQueue;

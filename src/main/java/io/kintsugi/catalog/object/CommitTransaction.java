@@ -159,7 +159,8 @@ public final class CommitTransaction {
     var decision = CommitDecision.decide(request, state);
     if (decision instanceof Create || decision instanceof Replace) {
       var tooLong =
-          retentionCap.checkNewVersion(Objects.requireNonNull(state.bucket()), request.info().attributes());
+          retentionCap.checkNewVersion(
+              Objects.requireNonNull(state.bucket()), request.info().attributes());
       if (tooLong != null) {
         return new Rejected(tooLong);
       }

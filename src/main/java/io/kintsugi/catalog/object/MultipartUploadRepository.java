@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.object;
 
-import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -9,6 +8,7 @@ import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;

@@ -41,19 +41,27 @@ public final class AccessContract {
           LOOKUP_TIMEOUT_MILLIS);
 
   /// Issues a browser session that stands for a token. The caller must have verified the token.
-  public static final RpcMethod<FindToken, BrowserSession> OPEN_BROWSER_SESSION =
+  public static final RpcMethod<OpenBrowserSession, BrowserSession> OPEN_BROWSER_SESSION =
       new RpcMethod<>(
-          "access.call.open-browser-session.v1",
-          FindToken.class,
+          "access.call.open-browser-session.v2",
+          OpenBrowserSession.class,
           BrowserSession.class,
           LOOKUP_TIMEOUT_MILLIS);
 
-  /// Like [#FIND_TOKEN] for the session's token. Also fails if the session has expired.
-  public static final RpcMethod<FindBrowserSession, Principal> FIND_BROWSER_SESSION =
+  /// Like [#FIND_TOKEN] for the session's token. Also fails if the session has expired or ended.
+  public static final RpcMethod<BrowserSessionRef, Principal> FIND_BROWSER_SESSION =
       new RpcMethod<>(
-          "access.call.find-browser-session.v1",
-          FindBrowserSession.class,
+          "access.call.find-browser-session.v2",
+          BrowserSessionRef.class,
           Principal.class,
+          LOOKUP_TIMEOUT_MILLIS);
+
+  /// Makes a session invalid on all nodes. Succeeds if it is invalid already.
+  public static final RpcMethod<BrowserSessionRef, EmptyResponse> END_BROWSER_SESSION =
+      new RpcMethod<>(
+          "access.call.end-browser-session.v1",
+          BrowserSessionRef.class,
+          EmptyResponse.class,
           LOOKUP_TIMEOUT_MILLIS);
 
   /// Fails with AUTH_ERROR for an unknown key. The caller checks the expiry.
@@ -66,7 +74,7 @@ public final class AccessContract {
       new RpcMethod<>(
           "access.call.refresh-credential-index.v1", CredentialsChanged.class, EmptyResponse.class);
 
-  /// Fails with CONFLICT if the user exists.
+  /// Fails with CONFLICT if the user exists, or has existed (`what=name-reserved`).
   public static final RpcMethod<CreateUser, User> CREATE_USER =
       new RpcMethod<>("access.call.create-user.v1", CreateUser.class, User.class);
 
@@ -123,6 +131,8 @@ public final class AccessContract {
   /// @param sha256 the hash of the token in lower-case hexadecimal
   public record FindToken(String sha256) {}
 
+  public record OpenBrowserSession(String sessionId, String tokenSha256) {}
+
   public record BrowserSession(String secret, long lifetimeSeconds) {
     @Override
     public String toString() {
@@ -130,10 +140,10 @@ public final class AccessContract {
     }
   }
 
-  public record FindBrowserSession(String secret) {
+  public record BrowserSessionRef(String sessionId, String secret) {
     @Override
     public String toString() {
-      return "FindBrowserSession[]";
+      return "BrowserSessionRef[]";
     }
   }
 

@@ -165,11 +165,7 @@ public final class ObjectResource {
         "ETag",
         '"' + info.etag() + '"',
         "Content-Disposition",
-        "attachment; filename*=UTF-8''" + fileName,
-        "Content-Security-Policy",
-        "sandbox; default-src 'none'",
-        "Cross-Origin-Resource-Policy",
-        "same-origin");
+        "attachment; filename*=UTF-8''" + fileName);
   }
 
   private Future<RestResponse> upload(RestRequest httpRequest) {

@@ -9,7 +9,8 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.auth.SameOriginPolicy;
-import io.kintsugi.web.auth.SessionCookie;
+import io.kintsugi.web.auth.SessionCredentials;
+import io.kintsugi.web.auth.SessionCredentials.SessionKey;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -18,7 +19,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/// REST endpoints with which a browser exchanges a token for a session cookie.
+/// REST endpoints with which a browser exchanges a token for a session, and ends it.
 public final class SessionResource {
   private static final String PATH = "/api/v1/session";
 
@@ -34,7 +35,7 @@ public final class SessionResource {
     return List.of(
         RestRoute.get(PATH, this::get),
         RestRoute.post(PATH, this::signIn),
-        RestRoute.delete(PATH, SessionResource::signOut));
+        RestRoute.delete(PATH, this::signOut));
   }
 
   private Future<RestResponse> get(RestRequest request) {
@@ -43,19 +44,27 @@ public final class SessionResource {
 
   private Future<RestResponse> signIn(RestRequest request) {
     SameOriginPolicy.require(request.http());
+    var key = SessionKey.generate();
     return authenticator
-        .openSession(request.header("Authorization"))
-        .map(session -> {
-          var lifetime = Duration.ofSeconds(session.lifetimeSeconds());
-          var cookie = SessionCookie.encode(request.http(), session.secret(), lifetime);
-          return withCookie(toJson(requireNonNull(request.principal())), cookie);
-        });
+        .openSession(request.header("Authorization"), key.sessionId())
+        .map(session ->
+            withCookie(
+                toJson(requireNonNull(request.principal()))
+                    .put("session_key", key.value())
+                    .put("link_key", key.linkKey()),
+                new SessionCredentials(key.sessionId(), session.secret())
+                    .toSetCookie(request.http(), Duration.ofSeconds(session.lifetimeSeconds()))));
   }
 
-  private static Future<RestResponse> signOut(RestRequest request) {
+  private Future<RestResponse> signOut(RestRequest request) {
     SameOriginPolicy.require(request.http());
-    var cookie = SessionCookie.encode(request.http(), "", Duration.ZERO);
-    return Future.succeededFuture(withCookie(JsonObject.of("signed_in", false), cookie));
+    var signedOut = JsonObject.of("signed_in", false);
+    var session = SessionCredentials.read(request.http());
+    return session == null
+        ? Future.succeededFuture(RestResponse.data(signedOut))
+        : authenticator
+            .endSession(session)
+            .map(_ -> withCookie(signedOut, session.toSetCookie(request.http(), Duration.ZERO)));
   }
 
   private static RestResponse withCookie(JsonObject data, String cookie) {

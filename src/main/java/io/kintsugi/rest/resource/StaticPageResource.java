@@ -1,11 +1,17 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.rest.support.BrowserIsolationHeaders;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import java.util.Base64;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 
 /// Serves the OpenAPI document and Swagger UI as its viewer.
 public final class StaticPageResource {
@@ -13,6 +19,12 @@ public final class StaticPageResource {
 
   /// The version must match the WebJar in the POM.
   private static final String VIEWER_FILES = "META-INF/resources/webjars/swagger-ui/5.35.1/";
+
+  private static final String VIEWER_SCRIPT =
+      """
+      SwaggerUIBundle({url: "/openapi.json", dom_id: "#viewer", deepLinking: true,
+        showExtensions: true, defaultModelsExpandDepth: 0, validatorUrl: null});
+      """;
 
   private static final String VIEWER_PAGE =
       """
@@ -25,12 +37,16 @@ public final class StaticPageResource {
       <link rel="stylesheet" href="/docs/swagger-ui.css">
       <div id="viewer"></div>
       <script src="/docs/swagger-ui-bundle.js"></script>
-      <script>
-      SwaggerUIBundle({url: "/openapi.json", dom_id: "#viewer", deepLinking: true,
-        showExtensions: true, defaultModelsExpandDepth: 0, validatorUrl: null});
-      </script>
+      <script>%s</script>
       </html>
-      """;
+      """
+          .formatted(VIEWER_SCRIPT);
+
+  /// The viewer shares its origin, and therefore the session key, with the dashboard.
+  private static final String VIEWER_POLICY =
+      "default-src 'none'; script-src 'self' 'sha256-%s';".formatted(sha256Base64(VIEWER_SCRIPT))
+          + " style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none';"
+          + " form-action 'none'; frame-ancestors 'none'";
 
   /// Shared, so that anonymous clients that do not read it cannot each hold a copy in memory.
   private final RestResponse document;
@@ -42,8 +58,20 @@ public final class StaticPageResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/openapi.json", _ -> Future.succeededFuture(document)),
-        RestRoute.get("/docs", _ -> Future.succeededFuture(RestResponse.text(HTML, VIEWER_PAGE))),
+        RestRoute.get("/docs", _ -> Future.succeededFuture(viewerPage())),
         RestRoute.get("/docs/{file}", this::viewerFile));
+  }
+
+  private static RestResponse viewerPage() {
+    return new RestResponse.Bytes(
+        RestResponse.OK,
+        Buffer.buffer(VIEWER_PAGE),
+        Map.of(
+            "Content-Type", HTML, BrowserIsolationHeaders.CONTENT_SECURITY_POLICY, VIEWER_POLICY));
+  }
+
+  private static String sha256Base64(String text) {
+    return Base64.getEncoder().encodeToString(HexFormat.of().parseHex(Digests.sha256Hex(text)));
   }
 
   /// The OpenAPI document restricts the file name to the two that the page needs.

@@ -3,7 +3,6 @@ package io.kintsugi.s3.auth;
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.protocol.EncryptionHeaders;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -277,14 +276,15 @@ public record SigV4Signature(
     var request = canonicalRequest(head, payload);
     var expected = SigV4.sign(signingKey, stringToSign(request));
     if (!Digests.constantTimeEquals(expected, signature)) {
-      // Like S3, return the canonical request to help clients debug their signing. Clients log
-      // errors, so it is omitted if it contains an encryption key.
+      // Like S3, return the canonical request to help clients debug their signing.
       throw new S3GatewayException(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.defaultMessage(),
-          EncryptionHeaders.hasCustomerKey(withQueryHeaders(head))
-              ? Map.of("AWSAccessKeyId", accessKey)
-              : Map.of("AWSAccessKeyId", accessKey, "CanonicalRequest", request));
+          Map.of(
+              "AWSAccessKeyId",
+              accessKey,
+              "CanonicalRequest",
+              canonicalRequest(CanonicalRequestRedactor.redact(head), payload)));
     }
   }
 

@@ -6,9 +6,10 @@ import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.CountTokenRequest;
-import io.kintsugi.contract.access.AccessContract.FindBrowserSession;
 import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -64,9 +65,13 @@ public final class TokenAuthenticator {
     sessions =
         CredentialCache.create(
             env,
-            secret ->
-                env.bus()
-                    .request(AccessContract.FIND_BROWSER_SESSION, new FindBrowserSession(secret)));
+            idAndCookie -> {
+              var parts = idAndCookie.split(" ", 2);
+              return env.bus()
+                  .request(
+                      AccessContract.FIND_BROWSER_SESSION,
+                      new BrowserSessionRef(parts[0], parts[1]));
+            });
     var configured = config.getJsonObject("rateLimits", new JsonObject());
     for (var limitClass : RateLimitClass.values()) {
       int perMinute = configured.getInteger(limitClass.label(), limitClass.defaultPerMinute());
@@ -78,7 +83,7 @@ public final class TokenAuthenticator {
     }
   }
 
-  /// Authenticates an HTTP request by its token or, without one, its session cookie. Fails like
+  /// Authenticates an HTTP request by its token or, without one, its browser session. Fails like
   /// [#authenticateToken], or with FORBIDDEN if a request that relies on a cookie or on loopback
   /// trust comes from a foreign page.
   public Future<Principal> authenticate(HttpServerRequest request) {
@@ -130,19 +135,22 @@ public final class TokenAuthenticator {
     if (authorization != null) {
       return () -> authenticate(authorization, false);
     }
-    var session = SessionCookie.read(request);
+    var session = SessionCredentials.read(request);
     boolean local = trustsLoopback && proxies.clientOf(request).isDirectLoopback();
     try {
       if (local && (session == null || LocalAccessPolicy.hasLoopbackHost(request))) {
         LocalAccessPolicy.requireLocalHostAndOrigin(
             request.authority(), request.getHeader(HttpHeaders.ORIGIN));
+        // A frame, an image or a link has no Origin header.
+        SameOriginPolicy.require(request);
         return () -> authenticate(null, true);
       }
       if (session == null) {
         return () -> authenticate(null, false);
       }
       SameOriginPolicy.requireForCookie(request);
-      return () -> sessions.get(session).map(this::requireUnexpiredSession);
+      var idAndCookie = session.sessionId() + " " + session.cookie();
+      return () -> sessions.get(idAndCookie).map(this::requireUnexpiredSession);
     } catch (KintsugiException failure) {
       return () -> Future.failedFuture(failure);
     }
@@ -150,12 +158,22 @@ public final class TokenAuthenticator {
 
   /// Issues a browser session for the token in an Authorization header. A session cannot be used to
   /// obtain another, which would extend its life.
-  public Future<BrowserSession> openSession(@Nullable String authorization) {
+  public Future<BrowserSession> openSession(@Nullable String authorization, String sessionId) {
     return authenticate(authorization, false)
         .compose(_ -> {
           var sha256 = Digests.sha256Hex(tokenOf(requireNonNull(authorization)));
-          return env.bus().request(AccessContract.OPEN_BROWSER_SESSION, new FindToken(sha256));
+          return env.bus()
+              .request(
+                  AccessContract.OPEN_BROWSER_SESSION, new OpenBrowserSession(sessionId, sha256));
         });
+  }
+
+  /// Ends a session on all nodes. Does nothing if it is not valid.
+  public Future<?> endSession(SessionCredentials session) {
+    return env.bus()
+        .request(
+            AccessContract.END_BROWSER_SESSION,
+            new BrowserSessionRef(session.sessionId(), session.cookie()));
   }
 
   /// Returns whether the caller was trusted without a credential, in development mode.

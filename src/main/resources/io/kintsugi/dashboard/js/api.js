@@ -1,5 +1,6 @@
 import { createStore, useEffect, useState } from './lib.js';
 import { notifyChange, onChange } from './events.js';
+import { sessionHeaders } from './session-keys.js';
 
 const MIN_RELOAD_MILLIS = 1_000;
 const POLL_MILLIS = 15_000;
@@ -33,7 +34,7 @@ export function toError(status, body) {
 export async function request(method, path, body, headers = {}) {
   const response = await fetch(path, {
     method,
-    headers: body ? { 'Content-Type': 'application/json', ...headers } : headers,
+    headers: { ...sessionHeaders(), ...(body && { 'Content-Type': 'application/json' }), ...headers },
     body: body && JSON.stringify(body),
     signal: method === 'GET' ? AbortSignal.timeout(TIMEOUT_MILLIS) : null,
   }).catch((cause) => {

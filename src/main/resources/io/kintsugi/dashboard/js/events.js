@@ -1,6 +1,7 @@
 // The connection to the Vert.x event bus bridge. Events are hints to reload: everything on screen
 // comes from the REST API, so a lost event only delays an update.
 import { createStore } from './lib.js';
+import { withLinkKey } from './session-keys.js';
 
 const TYPES = ['alert', 'task', 'system', 'storage', 'metrics'];
 const PING_MILLIS = 15_000;
@@ -52,7 +53,7 @@ export function connect(onDisconnect) {
 
   function open() {
     lastHeard = Date.now();
-    socket = new SockJS('/eventbus', null, { transports: ['websocket', 'xhr-streaming'] });
+    socket = new SockJS(withLinkKey('/eventbus'), null, { transports: ['websocket', 'xhr-streaming'] });
     socket.onopen = () => {
       TYPES.forEach((type) => send({ type: 'register', address: `ui.event.${type}` }));
       connection.set('live');

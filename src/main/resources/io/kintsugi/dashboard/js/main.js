@@ -1,6 +1,7 @@
 import { html, render, useEffect, useRef, useState } from './lib.js';
 import { can, request, session, useResource } from './api.js';
 import { connect, connection, notifyChange, recentEvents } from './events.js';
+import { forgetKeys } from './session-keys.js';
 import { ActionButton, Empty, Icon, Overlays, closeDialog } from './components.js';
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
 import { BucketsPage } from './pages/buckets.js';
@@ -58,7 +59,12 @@ function ThemeButton() {
 }
 
 async function signOut() {
-  await request('DELETE', '/api/v1/session');
+  try {
+    await request('DELETE', '/api/v1/session');
+  } catch (error) {
+    alert(`This browser is signed out, but the node could not end the session. ${error.message}`);
+  }
+  forgetKeys();
   session.set(null);
 }
 

@@ -1,6 +1,7 @@
 import { html, useRef, useState } from '../lib.js';
 import { can, canWriteTo, request, toError, url, useResource } from '../api.js';
 import { notifyChange } from '../events.js';
+import { sessionHeaders, withLinkKey } from '../session-keys.js';
 import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Facts, Field, FormDialog, Icon, Loaded, PageHeader, Progress, Status, Table, Time, toast, toneOf } from '../components.js';
 import * as format from '../format.js';
 import { Tolerance, layoutName } from './overview.js';
@@ -88,6 +89,7 @@ function putFile(path, file, overwrite, onProgress) {
     const xhr = new XMLHttpRequest();
     xhr.open('PUT', path);
     xhr.responseType = 'json';
+    Object.entries(sessionHeaders()).forEach(([name, value]) => xhr.setRequestHeader(name, value));
     xhr.setRequestHeader('Content-Type', file.type || 'application/octet-stream');
     if (!overwrite) xhr.setRequestHeader('If-None-Match', '*');
     xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
@@ -135,7 +137,7 @@ function Folder({ bucket, prefix, after }) {
       </a>`],
     ['Size', (entry) => !entry.folder && format.bytes(entry.size), 'number'],
     ['Modified', (entry) => !entry.folder && html`<${Time} value=${entry.modified} />`],
-    ['', (entry) => !entry.folder && html`<a class="btn btn-sm btn-default" href=${bucket.content(entry.key)} download=${entry.key.split('/').pop()}>Download</a>`, 'row-actions'],
+    ['', (entry) => !entry.folder && html`<a class="btn btn-sm btn-default" href=${withLinkKey(bucket.content(entry.key))} download=${entry.key.split('/').pop()}>Download</a>`, 'row-actions'],
   ];
   return html`
     <${Breadcrumbs} bucket=${bucket} path=${prefix} />
@@ -212,7 +214,7 @@ function ObjectDetails({ bucket, objectKey: key, after }) {
           Unless the bucket keeps versions, ${key} cannot be restored.
         <//>`}
       ${can('admin') && !bucket.isTree && html`<${ActionButton} style="btn-default" action=${heal} done="Heal requested">Verify and heal<//>`}
-      <a class="btn btn-primary" id="download" href=${bucket.content(key)} download=${key.split('/').pop()}><${Icon} name="download" /> Download</a>
+      <a class="btn btn-primary" id="download" href=${withLinkKey(bucket.content(key))} download=${key.split('/').pop()}><${Icon} name="download" /> Download</a>
     <//>
     <${Loaded} resource=${details}>
       ${(object) => html`

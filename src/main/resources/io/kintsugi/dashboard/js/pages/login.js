@@ -1,10 +1,13 @@
 import { html } from '../lib.js';
 import { request, session } from '../api.js';
 import { Field, Form } from '../components.js';
+import { saveKeys } from '../session-keys.js';
 
 async function signIn({ token }) {
   const headers = { Authorization: `Bearer ${token.trim()}` };
-  session.set(await request('POST', '/api/v1/session', null, headers));
+  const user = await request('POST', '/api/v1/session', null, headers);
+  saveKeys(user);
+  session.set(user);
 }
 
 export const LoginPage = ({ notice }) => html`
