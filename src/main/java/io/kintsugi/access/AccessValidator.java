@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 /// Validates names and grants. Errors do not repeat the input, which could be a misplaced secret.
 @Pure
 final class AccessValidator {
-  private static final Pattern USER_NAME = Pattern.compile("[a-z0-9][a-z0-9._@-]{0,63}");
+  private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
   private static final Pattern BUCKET_NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
   private static final Pattern BUCKET_PREFIX = Pattern.compile("[a-z0-9][a-z0-9.-]{0,61}\\*");
   private static final Pattern CREDENTIAL_ID = Pattern.compile("[A-Za-z0-9-]{1,32}");

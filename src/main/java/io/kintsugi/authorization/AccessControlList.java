@@ -29,7 +29,7 @@ public record AccessControlList(List<Entry> entries) {
 
   /// A permission for a user or group.
   public record Entry(String grantee, AclPermission permission) {
-    boolean includes(AclPermission required) {
+    public boolean includes(AclPermission required) {
       return permission == required || permission == AclPermission.FULL_CONTROL;
     }
   }

@@ -21,10 +21,11 @@ public final class AccessPolicy {
   public static boolean allows(Principal principal, GrantLevel level, String bucket) {
     return allows(principal, Permission.ADMIN)
         || isGranted(principal, level, bucket)
-        || isGrantedByPrefix(principal, level, bucket);
+        || (!bucket.startsWith(".") && isGrantedByPrefix(principal, level, bucket));
   }
 
-  /// A name that ends in `*` covers every bucket that starts with the text before it.
+  /// A name that ends in `*` covers every bucket that starts with the text before it. Internal
+  /// buckets, whose names start with a dot, must be granted by name.
   private static boolean isGrantedByPrefix(Principal principal, GrantLevel level, String bucket) {
     for (var grant : principal.grants().entrySet()) {
       var name = grant.getKey();

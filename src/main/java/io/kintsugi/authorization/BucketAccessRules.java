@@ -4,11 +4,13 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.authorization.AccessControlList.AclPermission;
 import io.kintsugi.authorization.PolicyStatement.Match;
+import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.Pure;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// The access configuration of one bucket or tree, and the authorization decision.
@@ -27,12 +29,15 @@ public final class BucketAccessRules {
   private final BucketPolicy policy;
   private final ObjectOwnership ownership;
   private final PublicAccessBlock block;
+  private final boolean isTree;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
       BucketPolicy policy,
       ObjectOwnership ownership,
-      PublicAccessBlock block) {
+      PublicAccessBlock block,
+      boolean isTree) {
+    this.isTree = isTree;
     this.bucketAcl = bucketAcl;
     this.policy = policy;
     this.ownership = ownership;
@@ -49,7 +54,13 @@ public final class BucketAccessRules {
         requireNonNullElse(bucketAcl, BucketAcl.DEFAULT),
         requireNonNullElse(policy, BucketPolicy.EMPTY),
         requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
-        requireNonNullElse(block, PublicAccessBlock.NONE));
+        requireNonNullElse(block, PublicAccessBlock.NONE),
+        false);
+  }
+
+  /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
+  public BucketAccessRules forTree() {
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, true);
   }
 
   public String owner() {
@@ -108,7 +119,7 @@ public final class BucketAccessRules {
       return AccessDecision.ALLOWED_BY_GRANT;
     }
     var tags = attributes == null ? null : tagsOf(attributes);
-    var denied = policy.denies(request, tags);
+    var denied = policy.denies(request, tags, isTree);
     if (denied != Match.NO) {
       return denied == Match.YES
           ? AccessDecision.DENIED_BY_POLICY
@@ -134,6 +145,23 @@ public final class BucketAccessRules {
         || decideByAcl(request, null).isAllowed();
   }
 
+  /// Returns whether a Deny may apply to some key that starts with the request's key.
+  public boolean mayDenyUnder(AccessRequest request) {
+    return policy.mayDenyUnder(request);
+  }
+
+  /// Returns whether a Deny covers a file that the key of a tree leads to through a symbolic link.
+  ///
+  /// @param cached whether the entry is from the offline cache, which does not know about links
+  public boolean deniesLinkTarget(AccessRequest request, TreeContract.Entry entry, boolean cached) {
+    return cached
+        ? mayDenyUnder(request.withKey(""))
+        : entry.copies().stream()
+            .map(TreeContract.Copy::linkedKey)
+            .filter(Objects::nonNull)
+            .anyMatch(key -> policy.denies(request.withKey(key), Map.of(), true) != Match.NO);
+  }
+
   /// No policy can take these actions from a credential with the owner grant.
   private static boolean managesPolicy(S3Action action) {
     return action == S3Action.GET_BUCKET_POLICY
@@ -153,7 +181,7 @@ public final class BucketAccessRules {
 
   private AccessDecision decideByAcl(
       AccessRequest request, @Nullable Map<String, String> attributes) {
-    var required = requiredPermission(request.action());
+    var required = requiredPermission(request.action().allowedWith());
     if (required == null || !aclsEnabled()) {
       return AccessDecision.DENIED_BY_DEFAULT;
     }

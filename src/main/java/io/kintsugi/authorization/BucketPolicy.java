@@ -1,5 +1,7 @@
 package io.kintsugi.authorization;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Map;
@@ -26,11 +28,20 @@ public final class BucketPolicy {
   }
 
   PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
-    return matchAny(allowStatements, request, tags);
+    return matchAny(allowStatements, request, tags, null);
   }
 
-  PolicyStatement.Match denies(AccessRequest request, @Nullable Map<String, String> tags) {
-    return matchAny(denyStatements, request, tags);
+  PolicyStatement.Match denies(
+      AccessRequest request, @Nullable Map<String, String> tags, boolean inTree) {
+    var aliases =
+        inTree && !denyStatements.isEmpty()
+            ? TreeKeyAliases.of(requireNonNullElse(request.key(), ""), request.evaluation())
+            : null;
+    return matchAny(denyStatements, request, tags, aliases);
+  }
+
+  boolean mayDenyUnder(AccessRequest request) {
+    return denyStatements.stream().anyMatch(statement -> statement.mayMatchUnder(request));
   }
 
   /// Returns whether a statement allows the action to the user on some resource.
@@ -39,10 +50,13 @@ public final class BucketPolicy {
   }
 
   private static PolicyStatement.Match matchAny(
-      List<PolicyStatement> statements, AccessRequest request, @Nullable Map<String, String> tags) {
+      List<PolicyStatement> statements,
+      AccessRequest request,
+      @Nullable Map<String, String> tags,
+      @Nullable TreeKeyAliases aliases) {
     var result = PolicyStatement.Match.NO;
     for (var statement : statements) {
-      var match = statement.match(request, tags);
+      var match = statement.match(request, tags, aliases);
       if (match == PolicyStatement.Match.YES) {
         return match;
       }

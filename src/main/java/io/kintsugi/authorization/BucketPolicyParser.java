@@ -1,17 +1,22 @@
 package io.kintsugi.authorization;
 
+import static java.util.Objects.requireNonNull;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kintsugi.contract.access.Principal;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Validates and compiles the JSON of a bucket policy.
@@ -23,7 +28,7 @@ public final class BucketPolicyParser {
   private static final String VERSION = "2012-10-17";
   private static final String VERSION_WITHOUT_VARIABLES = "2008-10-17";
   private static final String RESOURCE_PREFIX = "arn:aws:s3:::";
-  private static final String NAME = "([a-z0-9][a-z0-9._@-]{0,63})";
+  private static final String NAME = "(" + Principal.USER_NAME_SYNTAX + ")";
   private static final Pattern PRINCIPAL =
       Pattern.compile(
           "%s|arn:aws:iam::[\\w-]*:user/%s|arn:aws:iam::%s:root".formatted(NAME, NAME, NAME));
@@ -35,9 +40,15 @@ public final class BucketPolicyParser {
               + "|DeleteBucketWebsite|PutBucket(Website|Logging|Notification|RequestPayment)"
               + "|Put(Accelerate|Replication)Configuration|Replicate(Object|Delete|Tags)"
               + "|(Get|Put)(Analytics|Inventory|Metrics|IntelligentTiering)Configuration"
-              + "|GetObject(Version)?(Attributes|Torrent)|GetObjectVersionForReplication"
+              + "|GetObject(Version)?Torrent|GetObjectVersionForReplication"
               + "|ObjectOwnerOverrideToBucketOwner)",
           Pattern.CASE_INSENSITIVE);
+
+  private static final Map<S3Action, String> LOWER_CASE_NAMES =
+      Stream.of(S3Action.values())
+          .collect(
+              Collectors.toUnmodifiableMap(
+                  action -> action, action -> action.policyName().toLowerCase(Locale.ROOT)));
 
   private static final JsonMapper JSON =
       JsonMapper.builder()
@@ -94,8 +105,16 @@ public final class BucketPolicyParser {
     var actions = node.has("NotAction") ? EnumSet.complementOf(named) : named;
     var resources = strings(either(node, "Resource"), "Resource");
     var patterns = resources.stream().map(this::parseResource).toList();
+    var folded =
+        allow || node.has("NotResource")
+            ? List.<WildcardPattern>of()
+            : resources.stream()
+                .map(r -> WildcardPattern.compile(TreeKeyAliases.fold(pathOf(r)), true, variables))
+                .toList();
     require(
-        node.has("NotResource") || actions.isEmpty() || anyApplies(actions, resources),
+        node.has("NotResource")
+            || actions.stream().allMatch(action -> action.allowedWith() != action)
+            || anyApplies(actions, resources),
         "Action does not apply to any resource(s) in statement");
     var conditions =
         node.has("Condition") ? parseConditions(node.get("Condition")) : List.<PolicyCondition>of();
@@ -107,10 +126,22 @@ public final class BucketPolicyParser {
         allow,
         parsePrincipals(either(node, "Principal")),
         node.has("NotPrincipal"),
-        actions,
+        coveredActions(actions, !allow, node.has("NotAction")),
         patterns,
+        folded,
         node.has("NotResource"),
         conditions);
+  }
+
+  /// A Deny covers every spelling of its actions, except those that `NotAction` exempts by name.
+  private static Set<S3Action> coveredActions(
+      Set<S3Action> actions, boolean deny, boolean notAction) {
+    var covered = EnumSet.allOf(S3Action.class);
+    covered.removeIf(action ->
+        (deny && !notAction)
+            ? actions.stream().noneMatch(action::isSpellingOf)
+            : !actions.contains(action.allowedWith()));
+    return covered;
   }
 
   private static Set<String> parsePrincipals(JsonNode node) {
@@ -139,9 +170,11 @@ public final class BucketPolicyParser {
     var actions = EnumSet.noneOf(S3Action.class);
     for (var name : names) {
       var pattern = WildcardPattern.compile(name.toLowerCase(Locale.ROOT), true, false);
+      var evaluation = new PolicyEvaluation();
       var matching =
           Stream.of(S3Action.values())
-              .filter(action -> pattern.matches(action.policyName().toLowerCase(Locale.ROOT), null))
+              .filter(action ->
+                  pattern.matches(requireNonNull(LOWER_CASE_NAMES.get(action)), null, evaluation))
               .toList();
       require(
           !matching.isEmpty() || OTHER_ACTIONS.matcher(name).matches(),
@@ -154,10 +187,14 @@ public final class BucketPolicyParser {
   private WildcardPattern parseResource(String resource) {
     var error = "Policy has invalid resource: " + resource;
     require(resource.equals("*") || resource.startsWith(RESOURCE_PREFIX), error);
-    var path = resource.equals("*") ? resource : resource.substring(RESOURCE_PREFIX.length());
+    var path = pathOf(resource);
     var bucketPattern = WildcardPattern.compile(path.split("/", 2)[0], true, false);
-    require(bucketPattern.matches(bucket, null), error);
+    require(bucketPattern.matches(bucket, null, new PolicyEvaluation()), error);
     return WildcardPattern.compile(path, true, variables);
+  }
+
+  private static String pathOf(String resource) {
+    return resource.equals("*") ? resource : resource.substring(RESOURCE_PREFIX.length());
   }
 
   private static boolean anyApplies(Set<S3Action> actions, List<String> resources) {
@@ -203,7 +240,7 @@ public final class BucketPolicyParser {
     require(
         elements.stream().allMatch(element -> element.isValueNode() && !element.isNull()),
         name + " must be a string or a list of strings");
-    return elements.stream().map(JsonNode::asText).toList();
+    return elements.stream().map(JsonNode::asText).distinct().toList();
   }
 
   private static void requireObject(JsonNode node, String what, String... fields) {

@@ -79,6 +79,22 @@ public final class ConditionKeys {
 
   private ConditionKeys() {}
 
+  /// Returns whether the key describes the tags or the lock that a request sets.
+  public static boolean isTagOrLock(String key) {
+    return key.startsWith(REQUEST_TAG_PREFIX)
+        || key.equals(REQUEST_TAG_KEYS)
+        || key.startsWith("s3:object-lock-");
+  }
+
+  /// Returns whether a multipart upload gets the key's value when it is created.
+  public static boolean isFixedAtCreation(String key) {
+    return isTagOrLock(key) || CREATION_HEADERS.contains(key);
+  }
+
+  public static boolean isPrecondition(String key) {
+    return key.equals(IF_MATCH) || key.equals(IF_NONE_MATCH);
+  }
+
   /// Throws [IllegalArgumentException] for an unsupported key, because ignoring it would disable a
   /// Deny statement without notice.
   static String normalize(String key) {

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// @param principals user names or [#EVERYONE]
 /// @param notPrincipal whether the statement applies to all callers except `principals`
 /// @param actions with wildcards and `NotAction` already resolved
+/// @param foldedResources the resources after [TreeKeyAliases#fold], if the statement denies them
 /// @param notResource whether the statement applies to everything except `resources`
 @Pure
 record PolicyStatement(
@@ -21,6 +22,7 @@ record PolicyStatement(
     boolean notPrincipal,
     Set<S3Action> actions,
     List<WildcardPattern> resources,
+    List<WildcardPattern> foldedResources,
     boolean notResource,
     List<PolicyCondition> conditions) {
   static final String EVERYONE = "*";
@@ -35,19 +37,42 @@ record PolicyStatement(
   /// Returns whether the statement applies to the request.
   ///
   /// @param tags the tags of the existing object, or null if they have not been looked up
-  Match match(AccessRequest request, @Nullable Map<String, String> tags) {
-    if (!covers(request.user(), request.action()) || !coversResource(request)) {
+  /// @param aliases those of the request's key if it is in a tree, otherwise null
+  Match match(
+      AccessRequest request, @Nullable Map<String, String> tags, @Nullable TreeKeyAliases aliases) {
+    if (!covers(request.user(), request.action())
+        || !(coversResource(request) || coversAlias(request, aliases))) {
       return Match.NO;
     }
     var result = Match.YES;
     for (var condition : conditions) {
       if (tags == null && condition.usesExistingTag() && request.action().seesExistingTags()) {
         result = Match.UNKNOWN;
-      } else if (!isMet(condition, request, tags)) {
+      } else if (!isMet(condition, request, tags, aliases != null)) {
         return Match.NO;
       }
     }
     return result;
+  }
+
+  /// Returns whether the statement may apply to some version of a key that starts with the
+  /// request's key.
+  boolean mayMatchUnder(AccessRequest request) {
+    if (!covers(request.user(), request.action())) {
+      return false;
+    }
+    var prefix = request.resource();
+    var user = request.user();
+    var evaluation = request.evaluation();
+    boolean reached =
+        notResource
+            ? resources.stream().noneMatch(r -> r.matchesAllUnder(prefix, user, evaluation))
+            : resources.stream().anyMatch(r -> r.mayMatchUnder(prefix, user, evaluation));
+    return reached
+        && conditions.stream()
+            .allMatch(condition ->
+                condition.key().equals(ConditionKeys.VERSION_ID)
+                    || isMet(condition, request, Map.of(), false));
   }
 
   boolean covers(@Nullable String user, S3Action action) {
@@ -56,36 +81,78 @@ record PolicyStatement(
   }
 
   private boolean coversResource(AccessRequest request) {
-    var resource = request.resource();
-    for (var pattern : resources) {
-      if (pattern.matches(resource, request.user())) {
-        return !notResource;
+    return matchesAny(resources, request.resource(), request) != notResource;
+  }
+
+  private boolean coversAlias(AccessRequest request, @Nullable TreeKeyAliases aliases) {
+    if (aliases == null || request.key() == null) {
+      return false;
+    }
+    var bucket = request.bucket() + "/";
+    for (var key : aliases.foldedKeys()) {
+      if (matchesAny(foldedResources, bucket + key, request)) {
+        return true;
       }
     }
-    return notResource;
+    var unknown = aliases.unknownUnder();
+    if (unknown != null && notResource && !allow) {
+      return resources.stream()
+          .noneMatch(
+              r -> r.matchesAllUnder(bucket + unknown, request.user(), request.evaluation()));
+    }
+    return unknown != null
+        && foldedResources.stream()
+            .anyMatch(r -> r.mayMatchUnder(bucket + unknown, request.user(), request.evaluation()));
+  }
+
+  private static boolean matchesAny(
+      List<WildcardPattern> patterns, String resource, AccessRequest request) {
+    for (var pattern : patterns) {
+      if (pattern.matches(resource, request.user(), request.evaluation())) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private boolean isMet(
-      PolicyCondition condition, AccessRequest request, @Nullable Map<String, String> tags) {
+      PolicyCondition condition,
+      AccessRequest request,
+      @Nullable Map<String, String> tags,
+      boolean inTree) {
     var key = condition.key();
     var user = request.user();
     if (condition.usesExistingTag()) {
       var name = key.substring(ConditionKeys.EXISTING_TAG_PREFIX.length());
       return condition.isMet(
           optional(tags != null && request.action().seesExistingTags() ? tags.get(name) : null),
-          user);
+          user,
+          request.evaluation());
     }
     if (request.conditionValues().isCheckedElsewhere(key)) {
-      return allow;
+      return allow || (ConditionKeys.isFixedAtCreation(key) && needsLaterStep(request));
     }
-    return condition.isMet(
+    var values =
         switch (key) {
           case ConditionKeys.USER_NAME -> optional(user);
           case ConditionKeys.USER_ID -> List.of(user == null ? "anonymous" : user);
           case ConditionKeys.PRINCIPAL_TYPE -> List.of(user == null ? "Anonymous" : "User");
           default -> request.conditionValues().get(key);
-        },
-        user);
+        };
+    return condition.isMet(values, user, request.evaluation())
+        || (!allow && condition.isMetByEquivalent(values, request, inTree));
+  }
+
+  /// Returns whether the statement could not apply when the upload was created, because it depends
+  /// on the source of a part or on a precondition. The later step then assumes that the rest of the
+  /// statement held.
+  private boolean needsLaterStep(AccessRequest request) {
+    request.evaluation().spend(conditions.size());
+    return conditions.stream()
+        .anyMatch(condition ->
+            ConditionKeys.isPrecondition(condition.key())
+                || (condition.key().equals(ConditionKeys.COPY_SOURCE)
+                    && !condition.isMet(List.of(), request.user(), request.evaluation())));
   }
 
   boolean isPublic() {

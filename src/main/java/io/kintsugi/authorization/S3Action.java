@@ -44,6 +44,8 @@ public enum S3Action {
 
   GET_OBJECT("GetObject", Scope.OBJECT, GrantLevel.READ),
   GET_OBJECT_VERSION("GetObjectVersion", Scope.OBJECT, GrantLevel.READ),
+  GET_OBJECT_ATTRIBUTES("GetObjectAttributes", Scope.OBJECT, GrantLevel.READ),
+  GET_OBJECT_VERSION_ATTRIBUTES("GetObjectVersionAttributes", Scope.OBJECT, GrantLevel.READ),
   GET_OBJECT_ACL("GetObjectAcl", Scope.OBJECT, GrantLevel.READ),
   GET_OBJECT_VERSION_ACL("GetObjectVersionAcl", Scope.OBJECT, GrantLevel.READ),
   GET_OBJECT_TAGGING("GetObjectTagging", Scope.OBJECT, GrantLevel.READ),
@@ -100,6 +102,7 @@ public enum S3Action {
     }
     return switch (this) {
       case GET_OBJECT -> GET_OBJECT_VERSION;
+      case GET_OBJECT_ATTRIBUTES -> GET_OBJECT_VERSION_ATTRIBUTES;
       case GET_OBJECT_ACL -> GET_OBJECT_VERSION_ACL;
       case GET_OBJECT_TAGGING -> GET_OBJECT_VERSION_TAGGING;
       case DELETE_OBJECT -> DELETE_OBJECT_VERSION;
@@ -108,6 +111,26 @@ public enum S3Action {
       case DELETE_OBJECT_TAGGING -> DELETE_OBJECT_VERSION_TAGGING;
       default -> this;
     };
+  }
+
+  /// Returns the action that an Allow statement or an ACL must cover for this one.
+  S3Action allowedWith() {
+    return switch (this) {
+      case GET_OBJECT_ATTRIBUTES -> GET_OBJECT;
+      case GET_OBJECT_VERSION_ATTRIBUTES -> GET_OBJECT_VERSION;
+      default -> this;
+    };
+  }
+
+  /// Returns whether this action reaches what the other one does, so that a Deny of the other one
+  /// must cover it.
+  boolean isSpellingOf(S3Action other) {
+    var versioned = other.forVersion("");
+    return this == other
+        || this == versioned
+        || allowedWith() == other
+        || allowedWith() == versioned
+        || (other == LIST_BUCKET && (this == LIST_BUCKET_VERSIONS || this == LIST_BUCKET_UPLOADS));
   }
 
   /// Returns whether `s3:ExistingObjectTag` has a value. As in S3, it has none for writes and

@@ -211,13 +211,26 @@ public final class TreeContract {
   ///
   /// @param sha256 hexadecimal, or null if unknown
   /// @param verified when the content was last hashed
+  /// @param linkedKey the key of the file that the replica is a symbolic link to. Null for a
+  ///   regular file, and in listings.
   public record Copy(
       String originId,
       String path,
       Fingerprint fingerprint,
       ReplicaRelation relation,
       @Nullable String sha256,
-      @Nullable Instant verified) {}
+      @Nullable Instant verified,
+      @Nullable String linkedKey) {
+    public Copy(
+        String originId,
+        String path,
+        Fingerprint fingerprint,
+        ReplicaRelation relation,
+        @Nullable String sha256,
+        @Nullable Instant verified) {
+      this(originId, path, fingerprint, relation, sha256, verified, null);
+    }
+  }
 
   public record FindEntry(String bucket, String key) {}
 

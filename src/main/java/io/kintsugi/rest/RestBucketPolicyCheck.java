@@ -2,7 +2,10 @@ package io.kintsugi.rest;
 
 import static io.kintsugi.authorization.ConditionValues.optional;
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
+import com.github.benmanes.caffeine.cache.Caffeine;
+import com.github.benmanes.caffeine.cache.LoadingCache;
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.authorization.AccessRequest;
 import io.kintsugi.authorization.BucketAccessRules;
@@ -25,6 +28,7 @@ import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.auth.HttpConditionValues;
 import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -36,10 +40,22 @@ import org.jspecify.annotations.Nullable;
 /// the same key as the handler.
 final class RestBucketPolicyCheck {
   private static final String POLICY_KEY = "kintsugi.bucket-policy";
+  private static final String TREE_ROUTES = "/api/v1/trees/";
   private static final Set<String> LISTINGS = Set.of("listObjects", "listTreeFiles");
+
+  /// A compiled policy takes up to 16 bytes for each character.
+  private static final long MAX_CACHED_CHARS = 256 * 1024;
+
+  private record PolicyText(String bucket, String text) {}
 
   private final RuntimeEnvironment env;
   private final TrustedProxies proxies;
+  private final LoadingCache<PolicyText, BucketPolicy> compiled =
+      Caffeine.newBuilder()
+          .executor(Runnable::run)
+          .maximumWeight(MAX_CACHED_CHARS)
+          .<PolicyText, BucketPolicy>weigher((key, _) -> key.text().length())
+          .build(key -> BucketPolicyParser.parse(key.bucket(), key.text()));
 
   RestBucketPolicyCheck(RuntimeEnvironment env, TrustedProxies proxies) {
     this.proxies = proxies;
@@ -55,7 +71,7 @@ final class RestBucketPolicyCheck {
         .<Void>map(stored -> {
           var text = stored.documents().get(BucketDocumentKind.POLICY);
           if (text != null) {
-            context.put(POLICY_KEY, BucketPolicyParser.parse(bucket, text));
+            context.put(POLICY_KEY, compiled.get(new PolicyText(bucket, text)));
           }
           return null;
         })
@@ -85,30 +101,56 @@ final class RestBucketPolicyCheck {
             request.bucket(),
             lists ? null : request.query(query -> query.requiredText("key")),
             conditionValues(request, lists));
-    if (!BucketAccessRules.of(null, policy, null, null).decide(access, null).isAllowed()) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN,
-          "The bucket policy denies " + action.policyName() + " in " + access.bucket());
+    var bucketRules = BucketAccessRules.of(null, policy, null, null);
+    var rules = operation.path().startsWith(TREE_ROUTES) ? bucketRules.forTree() : bucketRules;
+    if (!rules.decide(access, null).isAllowed()) {
+      throw denied(access);
     }
+    request.setLinkTargetCheck((entry, cached) -> {
+      if (rules.deniesLinkTarget(access, entry, cached)) {
+        throw denied(access);
+      }
+    });
+  }
+
+  private static KintsugiException denied(AccessRequest access) {
+    return KintsugiException.of(
+        FailureCode.FORBIDDEN,
+        "The bucket policy denies " + access.action().policyName() + " in " + access.bucket());
   }
 
   private ConditionValues conditionValues(RestRequest request, boolean lists) {
     var http =
         new HttpConditionValues(
             request.http(), proxies.clientOf(request.http()), env.clock().instant());
-    return key ->
-        switch (key) {
-          case ConditionKeys.PREFIX -> optional(lists ? queryText(request, "prefix") : null);
-          case ConditionKeys.DELIMITER -> optional(lists ? queryText(request, "delimiter") : null);
+    var prefix = lists ? queryText(request, "prefix") : null;
+    var delimiter = lists ? queryText(request, "delimiter") : null;
+    var listing =
+        lists
+            ? new ConditionValues.Listing(
+                requireNonNullElse(prefix, ""),
+                requireNonNullElse(delimiter, ""),
+                request.query(query -> query.requiredInt("limit")))
+            : null;
+    return new ConditionValues() {
+      @Override
+      public List<String> get(String key) {
+        return switch (key) {
+          case ConditionKeys.PREFIX -> optional(prefix);
+          case ConditionKeys.DELIMITER -> optional(delimiter);
           case ConditionKeys.MAX_KEYS ->
-              optional(
-                  lists
-                      ? request.<String>query(q -> Integer.toString(q.requiredInt("limit")))
-                      : null);
+              optional(listing == null ? null : Integer.toString(listing.maxKeys()));
           case ConditionKeys.IF_MATCH -> optional(request.header("If-Match"));
           case ConditionKeys.IF_NONE_MATCH -> optional(request.header("If-None-Match"));
           default -> http.get(key);
         };
+      }
+
+      @Override
+      public @Nullable Listing listing() {
+        return listing;
+      }
+    };
   }
 
   private static @Nullable String queryText(RestRequest request, String name) {

@@ -35,6 +35,7 @@ import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.handler.TaggingHandlers;
 import io.kintsugi.s3.handler.VersioningHandlers;
 import io.kintsugi.s3.http.KeepAliveResponse;
+import io.kintsugi.s3.http.S3ErrorLog;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.http.S3RequestMetrics;
@@ -60,6 +61,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final S3Authenticator authenticator;
   private final BucketDocumentCache documents;
   private final S3RequestMetrics metrics;
+  private final S3ErrorLog errorLog;
   private final S3AccessControl accessControl;
   private final BucketAccessHandlers bucketAccessHandlers;
   private final ObjectAclHandlers objectAclHandlers;
@@ -97,6 +99,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
             keys, new FailedLoginThrottle(env), env.clock(), config.region(), config.signatureV2());
     this.documents = documents;
     metrics = new S3RequestMetrics(ProcessMeters.registry(vertx));
+    errorLog = new S3ErrorLog(env);
     federatedBuckets = new FederatedBucketCache(env);
     accessControl = new S3AccessControl(env, documents, federatedBuckets::contains);
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
@@ -143,7 +146,14 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       return;
     }
     var exchange =
-        new S3Exchange(env, request, config.proxies().clientOf(request), idleTracker, metrics);
+        new S3Exchange(
+            env,
+            request,
+            config.proxies().clientOf(request),
+            idleTracker,
+            metrics,
+            errorLog,
+            Duration.ofMillis(config.idleMillis()));
     try {
       dispatch(exchange).onFailure(connections::onRequestFailed).onFailure(exchange::fail);
     } catch (RuntimeException e) {
@@ -191,6 +201,10 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       S3Exchange exchange, AuthenticatedRequest authenticated, S3Operation operation) {
     exchange.setOperation(operation);
     corsFilter.checkOperation(exchange, operation);
+    exchange.onAuthorizationExpired(() ->
+        authenticator
+            .refresh(authenticated)
+            .compose(current -> authorize(exchange, current, operation)));
     return loadDocuments(operation)
         .compose(bucketDocuments -> {
           var context = new S3RequestContext(exchange, authenticated, bucketDocuments);
@@ -205,6 +219,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
 
   @Override
   public Future<Void> route(S3RequestContext context, S3Operation operation) {
+    context.exchange().requireConnected();
     var client = context.exchange().client();
     RequestEncryption.validate(
         context.head(),
@@ -254,7 +269,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         || operation instanceof S3Operation.ListObjectsV2;
   }
 
-  /// Retries a read of an unknown bucket, because a new tree may not be cached yet.
+  /// Retries a read of an unknown bucket, because a new tree may not be cached yet. The read is
+  /// authorized again, because the keys of a tree have aliases.
   private Future<Void> retryAsFederated(
       S3RequestContext context, S3Operation operation, Throwable cause) {
     var bucket = operation.bucket();
@@ -267,7 +283,9 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         .load()
         .compose(_ ->
             federatedBuckets.contains(bucket)
-                ? treeHandlers.handle(context, operation)
+                ? accessControl
+                    .authorize(context, operation)
+                    .compose(_ -> treeHandlers.handle(context, operation))
                 : Future.failedFuture(cause));
   }
 

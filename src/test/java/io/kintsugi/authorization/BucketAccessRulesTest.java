@@ -183,4 +183,34 @@ class BucketAccessRulesTest {
     assertThat(read(rules, ANONYMOUS, attributes)).isEqualTo(DENIED_BY_DEFAULT);
     assertThat(rules.aclOf(attributes)).isEqualTo(AccessControlList.ownerOnly("ann"));
   }
+
+  @Test
+  void actionThatADenyExemptsByNameStaysExempt() {
+    var rules =
+        rules(
+            PRIVATE,
+            "{'Effect':'Deny','Principal':'*','NotAction':'s3:GetObjectVersion','Resource':'*'}");
+    assertThat(decide(rules, BOB_READER, GET_OBJECT)).isEqualTo(DENIED_BY_POLICY);
+    assertThat(decide(rules, BOB_READER, S3Action.GET_OBJECT_VERSION)).isEqualTo(ALLOWED_BY_GRANT);
+  }
+
+  @Test
+  void aliasesInATreeExtendADenyButNotAnAllow() {
+    var statement =
+        "{'Effect':'%s','Principal':'*','Action':'s3:GetObject','%s':'arn:aws:s3:::b-1/%s'}";
+    var denying = rules(PRIVATE, statement.formatted("Deny", "Resource", "d/Café"));
+    var aliases = List.of("D/CAFÉ", "d/Cafe\u0301", "d./Café ", "x\\..\\d\\Café", "d/Café::$DATA");
+    for (var key : aliases) {
+      assertThat(denying.forTree().decide(request(BOB_READER, GET_OBJECT, key), null))
+          .isEqualTo(DENIED_BY_POLICY);
+      assertThat(denying.decide(request(BOB_READER, GET_OBJECT, key), null))
+          .isEqualTo(ALLOWED_BY_GRANT);
+    }
+    var allowing = rules(PRIVATE, statement.formatted("Allow", "Resource", "d/*")).forTree();
+    assertThat(allowing.decide(request(BOB, GET_OBJECT, "D/a"), Map.of()))
+        .isEqualTo(DENIED_BY_DEFAULT);
+    var exempting = rules(PRIVATE, statement.formatted("Deny", "NotResource", "d/*")).forTree();
+    assertThat(exempting.decide(request(BOB_READER, GET_OBJECT, "d/..\\e/a"), null))
+        .isEqualTo(DENIED_BY_POLICY);
+  }
 }

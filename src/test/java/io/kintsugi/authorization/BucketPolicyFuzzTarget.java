@@ -41,7 +41,7 @@ public final class BucketPolicyFuzzTarget implements FuzzTarget {
             new AccessRequest(
                 principal, S3Action.GET_OBJECT, "b-1", "admin/" + value, _ -> List.of(value));
         policy.allows(request, Map.of("a", value));
-        policy.denies(request, null);
+        policy.denies(request, null, true);
       }
     }
     return true;

@@ -45,6 +45,10 @@ class PolicyConditionTest {
           IpAddress,                    192.168.0.0/23,       192.168.2.0,          false
           IpAddress,                    0.0.0.0/0,            ::1,                  false
           IpAddress,                    2001:db8::/32,        2001:db8:1::1,        true
+          IpAddress,                    10.0.0.0/8,           ::ffff:10.1.2.3,      true
+          IpAddress,                    ::ffff:a00:1,         10.0.0.1,             true
+          StringLike,                   */${aws:username}?,   a/bob😀,              true
+          StringLike,                   bo*${aws:username},   bob,                  false
           NotIpAddress,                 10.0.0.1,             10.0.0.2,             true
           ForAllValues:StringEquals,    a b,                  a c,                  false
           ForAllValues:StringEquals,    a b,                  b a,                  true
@@ -57,7 +61,7 @@ class PolicyConditionTest {
           """)
   void followsTheIamRules(String operator, String expected, @Nullable String actual, boolean met) {
     var condition = new PolicyCondition(operator, "s3:prefix", split(expected), true);
-    assertThat(condition.isMet(split(actual), "bob")).isEqualTo(met);
+    assertThat(condition.isMet(split(actual), "bob", new PolicyEvaluation())).isEqualTo(met);
   }
 
   private static List<String> split(@Nullable String values) {
@@ -70,7 +74,9 @@ class PolicyConditionTest {
     for (int i = 0; i < 20_000; i++) {
       var pattern = randomText(random, "ab*?");
       var value = randomText(random, "ab");
-      assertThat(WildcardPattern.compile(pattern, true, false).matches(value, null))
+      assertThat(
+              WildcardPattern.compile(pattern, true, false)
+                  .matches(value, null, new PolicyEvaluation()))
           .as("%s on %s", pattern, value)
           .isEqualTo(value.matches(pattern.replace('?', '.').replace("*", ".*")));
     }
@@ -87,6 +93,24 @@ class PolicyConditionTest {
   @Test
   void manyWildcardsDoNotCauseExponentialWork() {
     var pattern = WildcardPattern.compile("*a".repeat(200) + "b", true, false);
-    assertThat(pattern.matches("a".repeat(1024), null)).isFalse();
+    assertThat(pattern.matches("a".repeat(1024), null, new PolicyEvaluation())).isFalse();
+  }
+
+  @Test
+  void patternsWithOneWildcardTakeLinearTime() {
+    var pattern = WildcardPattern.compile("*" + "a".repeat(1000) + "b", true, false);
+    var evaluation = new PolicyEvaluation();
+    for (int i = 0; i < 500; i++) {
+      assertThat(pattern.matches("a".repeat(4096), null, evaluation)).isFalse();
+    }
+  }
+
+  @Test
+  void conditionIsEvaluatedOncePerRequest() {
+    var condition = new PolicyCondition("StringLike", "aws:Referer", List.of("*aaaaaaab*"), true);
+    var evaluation = new PolicyEvaluation();
+    for (int i = 0; i < 1_000; i++) {
+      assertThat(condition.isMet(List.of("a".repeat(4096)), null, evaluation)).isFalse();
+    }
   }
 }

@@ -627,4 +627,20 @@ class FederationVerticleTest {
     assertThat(get("k")).asString().isEqualTo("good");
     assertThat(files.hashed).containsExactly("a k", "b k");
   }
+
+  @Test
+  void listingSkipsTheFilesUnderACommonPrefixOfAnyDelimiter() {
+    var origin = addOrigin("a");
+    for (int i = 0; i < 200; i++) {
+      origin.put("d/a-" + i, "x");
+    }
+    origin.put("d/b", "x");
+    createTree(ConflictPolicy.KEEP_BOTH, new Source("a", "", 10));
+
+    var page = list("d/", "-", null, 2);
+
+    assertThat(page.commonPrefixes()).containsExactly("d/a-");
+    assertThat(page.entries()).extracting(TreeContract.Entry::key).containsExactly("d/b");
+    assertThat(files.listings).filteredOn(request -> request.directory().equals("d")).hasSize(2);
+  }
 }

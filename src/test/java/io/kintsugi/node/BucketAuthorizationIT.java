@@ -1,20 +1,29 @@
 package io.kintsugi.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.rest.RestTestClient;
+import io.kintsugi.s3.RawS3Client;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -23,15 +32,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3Configuration;
 import software.amazon.awssdk.services.s3.model.Bucket;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.DeletedObject;
 import software.amazon.awssdk.services.s3.model.Grant;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.ObjectLockRetention;
 import software.amazon.awssdk.services.s3.model.OwnershipControlsRule;
@@ -40,6 +54,7 @@ import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Error;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.Tag;
+import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
 /// Tests bucket policies, ACLs and anonymous access on a node. Ann's key has the owner grant for
 /// all buckets, and Bob's key has no grant.
@@ -58,6 +73,7 @@ class BucketAuthorizationIT {
   private RestTestClient anonymous;
   private S3Client ann;
   private S3Client bob;
+  private Path photos;
   private String bucket;
   private int bucketCount;
 
@@ -71,7 +87,7 @@ class BucketAuthorizationIT {
     ann = createKey("ann", JsonObject.of("*", "owner"));
     bob = createKey("bob", JsonObject.of());
     var files = temp.resolve("files");
-    Files.createDirectories(files.resolve("photos"));
+    photos = Files.createDirectories(files.resolve("photos"));
     admin(
         "POST",
         "/api/v1/origins",
@@ -419,9 +435,9 @@ class BucketAuthorizationIT {
     assertThat(read(bob, "missing")).isEqualTo("NoSuchKey");
 
     assertThat(put(ann, "k", r -> r.acl("public"))).isEqualTo("InvalidArgument");
-    assertThat(put(ann, "k", r -> r.grantRead("id=nobody"))).isEqualTo("InvalidArgument");
+    assertThat(put(ann, "k", r -> r.grantRead("id=no=body"))).isEqualTo("InvalidArgument");
     assertThat(put(ann, "k", r -> r.grantRead("id=AllUsers"))).isEqualTo("InvalidArgument");
-    assertThat(put(ann, "k", r -> r.grantRead("emailAddress=a@b.c")))
+    assertThat(put(ann, "k", r -> r.grantRead("emailAddress=A@b.c")))
         .isEqualTo("UnresolvableGrantByEmailAddress");
     assertThat(put(ann, "k", r -> r.acl("private").grantRead("id=bob")))
         .isEqualTo("InvalidRequest");
@@ -573,10 +589,7 @@ class BucketAuthorizationIT {
     setPolicy(
         statement("Deny", BOB, "*", "/secret/*", "{}"),
         statement("Deny", BOB, "ListBucket", "", "{'StringNotEquals':{'s3:prefix':'public/'}}"));
-    var grant = JsonObject.of("user", "bob", "grants", JsonObject.of(bucket, "write"));
-    String[] token = {
-      "Authorization", "Bearer " + admin("POST", "/api/v1/tokens", grant).getString("token")
-    };
+    var token = createToken(bucket);
     for (var method : List.of("PUT", "GET", "HEAD", "DELETE")) {
       var body = method.equals("PUT") ? "x" : null;
       assertThat(rest.call(method, base + "/content?key=secret%2Fa", body, token).status())
@@ -590,6 +603,310 @@ class BucketAuthorizationIT {
     assertThat(rest.call("GET", base + listing + "?prefix=public/", null, token).status())
         .isEqualTo(200);
     assertThat(rest.get(base + "/content?key=secret/a").response().body()).isEqualTo("content");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"Unversioned", "Enabled", "Suspended"})
+  void denyHoldsWhenTheRequestNamesAVersion(String versioning) {
+    if (!versioning.equals("Unversioned")) {
+      ann.putBucketVersioning(
+          r -> r.bucket(bucket).versioningConfiguration(v -> v.status(versioning)));
+    }
+    var key = "secret/a";
+    var id =
+        requireNonNullElse(ann.putObject(r -> r.bucket(bucket).key(key), BODY).versionId(), "null");
+    var upload = ann.createMultipartUpload(r -> r.bucket(bucket).key("copy")).uploadId();
+    setPolicy(
+        Stream.of("GetObject", "DeleteObject", "*ObjectTagging", "*ObjectAcl")
+            .map(action -> statement("Deny", EVERYONE, action, "/secret/*", "{}"))
+            .toArray(String[]::new));
+
+    var tag = Tag.builder().key("a").value("b").build();
+    Stream<Runnable> calls =
+        Stream.of(
+            () -> ann.getObjectAsBytes(r -> r.bucket(bucket).key(key).versionId(id).partNumber(1)),
+            () ->
+                ann.getObjectAttributes(r ->
+                    r.bucket(bucket).key(key).versionId(id).objectAttributesWithStrings("ETag")),
+            () -> ann.getObjectTagging(r -> r.bucket(bucket).key(key).versionId(id)),
+            () ->
+                ann.putObjectTagging(
+                    r -> r.bucket(bucket).key(key).versionId(id).tagging(t -> t.tagSet(tag))),
+            () -> ann.deleteObjectTagging(r -> r.bucket(bucket).key(key).versionId(id)),
+            () -> ann.getObjectAcl(r -> r.bucket(bucket).key(key).versionId(id)),
+            () -> ann.putObjectAcl(r -> r.bucket(bucket).key(key).versionId(id).acl("private")),
+            () ->
+                ann.uploadPartCopy(r ->
+                    r.sourceBucket(bucket)
+                        .sourceKey(key)
+                        .sourceVersionId(id)
+                        .destinationBucket(bucket)
+                        .destinationKey("copy")
+                        .uploadId(upload)
+                        .partNumber(1)),
+            () -> ann.deleteObject(r -> r.bucket(bucket).key(key).versionId(id)));
+    assertThat(calls.map(BucketAuthorizationIT::outcome)).containsOnly(DENIED);
+    assertThat(copy(ann, key, r -> r.sourceVersionId(id))).isEqualTo(DENIED);
+    assertThatThrownBy(() -> ann.headObject(r -> r.bucket(bucket).key(key).versionId(id)))
+        .hasMessageContaining("403");
+    var version = ObjectIdentifier.builder().key(key).versionId(id).build();
+    assertThat(ann.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(version))).errors())
+        .extracting(S3Error::code)
+        .containsExactly(DENIED);
+
+    setPolicy(statement("Deny", EVERYONE, "GetObject", "/*", "{'Null':{'s3:VersionId':true}}"));
+    assertThat(read(ann, key)).isEqualTo(DENIED);
+    ann.getObjectAsBytes(r -> r.bucket(bucket).key(key).versionId(id));
+  }
+
+  @Test
+  void attributesCanBeDeniedOnTheirOwnButAreAllowedOnlyWithTheObject() {
+    Runnable attributes =
+        () ->
+            bob.getObjectAttributes(
+                r -> r.bucket(bucket).key("public/a").objectAttributesWithStrings("ETag"));
+    var read = statement("Allow", BOB, "GetObject", "/*", "{}");
+    setPolicy(read);
+    assertThat(outcome(attributes)).isEqualTo(OK);
+    setPolicy(read, statement("Deny", BOB, "GetObjectAttributes", "/*", "{}"));
+    assertThat(outcome(attributes)).isEqualTo(DENIED);
+    assertThat(read(bob, "public/a")).isEqualTo(OK);
+    setPolicy(statement("Allow", BOB, "GetObjectAttributes", "/*", "{}"));
+    assertThat(outcome(attributes)).isEqualTo(DENIED);
+  }
+
+  @Test
+  void denyOfAPrefixHoldsForEveryListingThatWouldShowIt() {
+    var open = statement("Allow", EVERYONE, "List*", "", "{}");
+    setPolicy(
+        open,
+        statement("Deny", EVERYONE, "ListBucket", "", "{'StringLike':{'s3:prefix':'secret/*'}}"));
+    for (var kind : List.of("?", "?list-type=2&", "?versions&", "?uploads&")) {
+      assertThat(
+              List.of("prefix=secret/", "prefix=%73ecret%2F", "prefix=sec", "delimiter=a", "x=y"))
+          .allMatch(query -> anonymousGet(kind + query) == 403, kind);
+      assertThat(List.of("prefix=public/", "delimiter=/", "prefix=sec&delimiter=/"))
+          .allMatch(query -> anonymousGet(kind + query) == 200, kind);
+    }
+    assertThat(anonymous.call("HEAD", "/" + bucket, null).status()).isEqualTo(200);
+
+    setPolicy(
+        open,
+        statement("Deny", EVERYONE, "ListBucket", "", "{'NumericGreaterThan':{'s3:max-keys':10}}"),
+        statement("Deny", EVERYONE, "ListBucket", "", "{'Null':{'s3:prefix':true}}"));
+    assertThat(List.of("?prefix=a", "?prefix=&max-keys=5", "?uploads&prefix=a&max-keys=5"))
+        .allMatch(query -> anonymousGet(query) == 403);
+    assertThat(anonymousGet("?prefix=a&max-keys=5")).isEqualTo(200);
+  }
+
+  @Test
+  void denyOfAnAclHoldsForItsOtherForms() {
+    var everyone = "http://acs.amazonaws.com/groups/global/AllUsers";
+    var grant =
+        Grant.builder().grantee(g -> g.type("Group").uri(everyone)).permission("READ").build();
+    for (var condition :
+        List.of(
+            "{'StringEquals':{'s3:x-amz-acl':'public-read'}}",
+            "{'StringLike':{'s3:x-amz-grant-read':'*AllUsers*'}}")) {
+      setPolicy(statement("Deny", EVERYONE, "PutObject*", "/*", condition));
+      assertThat(put(ann, "k", r -> r.acl("public-read-write"))).isEqualTo(DENIED);
+      assertThat(put(ann, "k", r -> r.grantFullControl("uri=" + everyone))).isEqualTo(DENIED);
+      assertThat(
+              outcome(() ->
+                  ann.putObjectAcl(r ->
+                      r.bucket(bucket).key("secret/a").accessControlPolicy(p -> p.grants(grant)))))
+          .isEqualTo(DENIED);
+      assertThat(put(ann, "k", r -> r.grantRead("id=bob"))).isEqualTo(OK);
+    }
+  }
+
+  @Test
+  void denyThatSpansTheStepsOfAnUploadHolds() {
+    var condition =
+        "{'StringLike':{'s3:x-amz-copy-source':'*/secret/*'},"
+            + "'StringEquals':{'s3:x-amz-acl':'public-read'}}";
+    setPolicy(statement("Deny", EVERYONE, "PutObject", "/*", condition));
+    var id =
+        ann.createMultipartUpload(r -> r.bucket(bucket).key("k").acl("public-read")).uploadId();
+    assertThat(
+            Stream.of("secret/a", "public/a")
+                .map(source ->
+                    outcome(() ->
+                        ann.uploadPartCopy(r ->
+                            r.sourceBucket(bucket)
+                                .sourceKey(source)
+                                .destinationBucket(bucket)
+                                .destinationKey("k")
+                                .uploadId(id)
+                                .partNumber(1)))))
+        .containsExactly(DENIED, OK);
+  }
+
+  @Test
+  void lifecycleRuleCannotDeleteWhatItsAuthorIsDenied() {
+    setPolicy(
+        statement("Allow", BOB, "PutLifecycleConfiguration", "", "{}"),
+        statement("Deny", EVERYONE, "DeleteObject", "/secret/*", "{}"));
+    assertThat(Stream.of("", "sec", "secret/a", "public/").map(prefix -> expire(bob, prefix)))
+        .containsExactly(DENIED, DENIED, DENIED, OK);
+    // Ann could also remove the policy.
+    assertThat(expire(ann, "")).isEqualTo(OK);
+  }
+
+  private String expire(S3Client caller, String prefix) {
+    var rule =
+        LifecycleRule.builder()
+            .status("Enabled")
+            .filter(f -> f.prefix(prefix))
+            .expiration(e -> e.days(1))
+            .build();
+    return outcome(() ->
+        caller.putBucketLifecycleConfiguration(
+            r -> r.bucket(bucket).lifecycleConfiguration(c -> c.rules(rule))));
+  }
+
+  @Test
+  void denyInATreeHoldsForEveryNameOfAFile() throws IOException {
+    var regular = bucket;
+    bucket = "photos";
+    ann.listBuckets();
+    Files.writeString(Files.createDirectories(photos.resolve("keys")).resolve("a.pem"), "content");
+    Files.writeString(photos.resolve("open"), "content");
+    Files.createSymbolicLink(photos.resolve("to-key"), Path.of("keys/a.pem"));
+    Files.createSymbolicLink(photos.resolve("to-open"), Path.of("open"));
+    setPolicy(
+        statement("Deny", EVERYONE, "*Object", "/keys/*.pem", "{}"),
+        statement("Deny", EVERYONE, "ListBucket", "", "{'StringLike':{'s3:prefix':'keys/*'}}"));
+
+    assertThat(
+            List.of("to-key", "KEYS/A.pem", "keys/a.pem (from nas)", "keys/a.pem.", "keys/A~1.PE"))
+        .allMatch(key -> read(ann, key).equals(DENIED));
+    assertThat(List.of("keys//a.pem/", "x/../keys/a.pem", "x/./a.pem"))
+        .noneMatch(key -> read(ann, key).equals(OK));
+    assertThat(read(ann, "to-open")).isEqualTo(OK);
+    assertThat(copy(ann, "to-key", r -> r.destinationBucket(regular))).isEqualTo(DENIED);
+    assertThat(outcome(() -> ann.deleteObject(r -> r.bucket(bucket).key("keys/a.pem (from nas)"))))
+        .isEqualTo(DENIED);
+    assertThat(outcome(() -> ann.listObjectsV2(r -> r.bucket(bucket).prefix("KEYS/"))))
+        .isEqualTo(DENIED);
+    assertThat(List.of("./keys/", "/keys/", "x/../keys/"))
+        .allMatch(
+            prefix -> ann.listObjectsV2(r -> r.bucket(bucket).prefix(prefix)).keyCount() == 0);
+
+    var token = createToken(bucket);
+    for (var route :
+        List.of("/api/v1/trees/photos/content?key=", "/api/v1/trees/photos/file?key=")) {
+      assertThat(
+              Stream.of("to-key", "KEYS/a.pem", "to-open")
+                  .map(key -> rest.call("GET", route + key, null, token).status()))
+          .containsExactly(403, 403, 200);
+    }
+    ann.deleteBucketPolicy(r -> r.bucket(bucket));
+  }
+
+  @Test
+  void policyThatIsTooCostlyDeniesAndCanBeReplaced() {
+    var patterns =
+        IntStream.range(0, 15)
+            .mapToObj(i -> "'*" + "a".repeat(1000) + i + "*'")
+            .collect(Collectors.joining(","));
+    var open = statement("Allow", EVERYONE, "GetObject", "/*", "{}");
+    setPolicy(
+        open,
+        statement("Deny", EVERYONE, "*", "*", "{'StringLike':{'aws:Referer':[" + patterns + "]}}"));
+    var costly = "a".repeat(4096);
+
+    var refused = anonymous.call("GET", "/" + bucket + "/public/a", null, "Referer", costly);
+    assertThat(refused.status()).isEqualTo(403);
+    assertThat(refused.response().body()).contains("too costly");
+    assertThat(anonymousGet("public/a", "Referer", "https://example.com/")).isEqualTo(200);
+    ann.deleteBucketPolicy(
+        r -> r.bucket(bucket).overrideConfiguration(c -> c.putHeader("Referer", costly)));
+  }
+
+  @Test
+  void slowUploadIsAuthorizedAgainBeforeItTakesEffect() throws Exception {
+    var writable = statement("Allow", EVERYONE, "PutObject", "/*", "{}");
+    setPolicy(writable, statement("Allow", EVERYONE, "PutBucketPolicy", "", "{}"));
+    var policy = ("{'Statement':" + writable + "}").replace('\'', '"');
+    int port = URI.create(node.s3Url()).getPort();
+    var request = JsonObject.of("user", "bob", "grants", JsonObject.of(bucket, "write"));
+    var revokedKey = admin("POST", "/api/v1/keys", request);
+    var expected =
+        Map.of(
+            "/" + bucket + "/k",
+            403,
+            "/" + bucket + "?policy",
+            403,
+            presignPut(revokedKey, "k"),
+            403,
+            presignPut(admin("POST", "/api/v1/keys", request), "kept"),
+            200);
+    var held = new HashMap<String, RawS3Client>();
+    try {
+      for (var target : expected.keySet()) {
+        var client = new RawS3Client(port);
+        held.put(target, client);
+        client.send(
+            "PUT %s HTTP/1.1\r\nHost: %s\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n"
+                .formatted(target, URI.create(node.s3Url()).getAuthority(), policy.length()));
+        assertThat(client.receive().status()).isEqualTo(100);
+      }
+      ann.deleteBucketPolicy(r -> r.bucket(bucket));
+      rest.call("DELETE", "/api/v1/keys/" + revokedKey.getString("access_key"), null);
+      await().pollDelay(Duration.ofMillis(5_100)).until(() -> true);
+
+      for (var upload : held.entrySet()) {
+        upload.getValue().send(policy);
+        assertThat(upload.getValue().receive().status())
+            .as(upload.getKey())
+            .isEqualTo(expected.get(upload.getKey()));
+      }
+    } finally {
+      for (var client : held.values()) {
+        client.close();
+      }
+    }
+    assertThat(read(ann, "k")).isEqualTo("NoSuchKey");
+  }
+
+  /// Returns the path and query of a presigned upload.
+  private String presignPut(JsonObject key, String object) {
+    var credentials =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+    try (var presigner =
+        S3Presigner.builder()
+            .endpointOverride(URI.create(node.s3Url()))
+            .region(Region.US_EAST_1)
+            .credentialsProvider(StaticCredentialsProvider.create(credentials))
+            .serviceConfiguration(S3Configuration.builder().pathStyleAccessEnabled(true).build())
+            .build()) {
+      return presigner
+          .presignPutObject(r ->
+              r.signatureDuration(Duration.ofMinutes(5))
+                  .putObjectRequest(put -> put.bucket(bucket).key(object)))
+          .url()
+          .getFile();
+    }
+  }
+
+  @Test
+  void aclDoesNotRevealWhichUsersExist() {
+    assertThat(put(ann, "k", r -> r.grantRead("id=nobody"))).isEqualTo(OK);
+    assertThat(put(ann, "k", r -> r.grantRead("emailAddress=no@body.test"))).isEqualTo(OK);
+  }
+
+  @Test
+  void wildcardGrantDoesNotCoverTheBlockStore() {
+    assertThat(rest.call("GET", "/api/v1/blocks", null, createToken("*")).status()).isEqualTo(403);
+  }
+
+  /// Returns the header for a token of Bob with a write grant.
+  private String[] createToken(String grant) {
+    var request = JsonObject.of("user", "bob", "grants", JsonObject.of(grant, "write"));
+    return new String[] {
+      "Authorization", "Bearer " + admin("POST", "/api/v1/tokens", request).getString("token")
+    };
   }
 
   /// Returns a statement in single quotes. `resource` follows the bucket's ARN.

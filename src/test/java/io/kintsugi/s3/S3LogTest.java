@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.s3.http.S3Exchange;
+import io.kintsugi.s3.http.S3ErrorLog;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
@@ -57,7 +57,7 @@ class S3LogTest {
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: a failed PUT logs bucket, object, code and trace")
   void logsContextOfFailedPut(String code, int status) {
-    try (var log = LogCapture.of(S3Exchange.class)) {
+    try (var log = LogCapture.of(S3ErrorLog.class)) {
       assertThatThrownBy(() -> put("fault/" + code))
           .isInstanceOfSatisfying(
               S3Exception.class,
@@ -91,7 +91,7 @@ class S3LogTest {
 
   @Test
   void doesNotLogClientErrors() {
-    try (var log = LogCapture.of(S3Exchange.class)) {
+    try (var log = LogCapture.of(S3ErrorLog.class)) {
       assertThatThrownBy(() -> s3.headObject(b -> b.bucket(BUCKET).key("nothing")))
           .isInstanceOf(S3Exception.class);
       assertThat(log.all()).isEmpty();

@@ -129,4 +129,17 @@ class S3TimeoutTest {
           .containsEntry("transfer-encoding", "chunked");
     }
   }
+
+  @Test
+  void documentThatTricklesInTimesOut() throws Exception {
+    try (var client = connect()) {
+      client.send(
+          client.signedHead("PUT", "/b-1?policy", UNSIGNED, Map.of("Content-Length", "40")));
+      for (int sent = 0; sent < 40 && client.socket.getInputStream().available() == 0; sent++) {
+        client.send(" ");
+        gateway.vertx.timer(IDLE_MILLIS / 6, TimeUnit.MILLISECONDS).await(5, TimeUnit.SECONDS);
+      }
+      assertThat(client.receive().body()).contains("<Code>RequestTimeout</Code>");
+    }
+  }
 }

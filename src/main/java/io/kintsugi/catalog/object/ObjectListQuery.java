@@ -21,7 +21,7 @@ public final class ObjectListQuery {
 
   private static final String NO_UPPER_BOUND = "";
 
-  private static final String LIST_FLAT =
+  static final String LIST_FLAT =
       """
       SELECT key, version_id, size_bytes, etag, created, false AS common,
              (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
@@ -37,7 +37,7 @@ public final class ObjectListQuery {
       """;
 
   /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
-  private static final String LIST_DELIMITED =
+  static final String LIST_DELIMITED =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
         (SELECT o.*, 1 AS n FROM b, LATERAL (

@@ -17,6 +17,9 @@ public record Principal(
     List<Permission> permissions,
     Map<String, GrantLevel> grants,
     @Nullable Instant expires) {
+  /// The regular expression for the name of a user.
+  public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
+
   /// The built-in user, who owns the configured and initial credentials.
   public static final String ADMIN_USER = "admin";
 

@@ -133,7 +133,14 @@ public final class OriginFileReadContract {
     }
   }
 
-  public record FoundFile(Fingerprint fingerprint) {}
+  /// Describes a file.
+  ///
+  /// @param linkTarget the path of the file if the requested one is a symbolic link, otherwise null
+  public record FoundFile(Fingerprint fingerprint, @Nullable String linkTarget) {
+    public FoundFile(Fingerprint fingerprint) {
+      this(fingerprint, null);
+    }
+  }
 
   /// Reads a range. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs.
   ///

@@ -242,7 +242,8 @@ public record FileContentVersion(
               replica.fingerprint(),
               copy.relation(),
               sha256,
-              sha256 == null ? null : Objects.requireNonNull(replica.record()).verified()));
+              sha256 == null ? null : Objects.requireNonNull(replica.record()).verified(),
+              replica.linkedKey()));
     }
     var info = info();
     return new Entry(

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FoundEntry;
@@ -326,7 +327,11 @@ public final class FileLocator {
             OriginFileReadContract.FIND_FILE.at(source.originId()),
             new FindFile(TreePathMapper.toPath(source, key), source.path()),
             TIMEOUT_MILLIS)
-        .map(found -> new SourceListEntry(source, key, found.fingerprint()));
+        .map(found -> {
+          var target = found.linkTarget();
+          var linkedKey = target == null ? null : TreePathMapper.toKey(source, target);
+          return new SourceListEntry(source, key, found.fingerprint(), false, linkedKey);
+        });
   }
 
   private static void recordFailure(

@@ -81,7 +81,8 @@ public final class FileMetadataLoader {
                 tree.sources().indexOf(item.source()),
                 name.path(),
                 fingerprint,
-                records.get(name)));
+                records.get(name),
+                item.linkedKey()));
       }
     }
     return replicas;

@@ -12,13 +12,24 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param sourceIndex the position of the source in the tree definition
 /// @param record the result of the last hashing, which may describe an older file; null if none
+/// @param linkedKey the key of the file that a lookup reached through a symbolic link, or null
 @Pure
 public record FileReplica(
     Source source,
     int sourceIndex,
     String path,
     Fingerprint fingerprint,
-    @Nullable FileRecord record) {
+    @Nullable FileRecord record,
+    @Nullable String linkedKey) {
+  public FileReplica(
+      Source source,
+      int sourceIndex,
+      String path,
+      Fingerprint fingerprint,
+      @Nullable FileRecord record) {
+    this(source, sourceIndex, path, fingerprint, record, null);
+  }
+
   public String originId() {
     return source.originId();
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
@@ -102,7 +103,8 @@ public final class SourceListCursor {
       switch (scope.positionOf(key)) {
         case BEFORE -> {}
         case WITHIN ->
-            items.add(new SourceListEntry(source, key, file.fingerprint(), file.emptyDirectory()));
+            items.add(
+                new SourceListEntry(source, key, file.fingerprint(), file.emptyDirectory(), null));
         case AFTER -> {
           exhausted = true;
           return items;
@@ -113,8 +115,20 @@ public final class SourceListCursor {
     if (next == null) {
       exhausted = true;
     } else {
-      cursor = next;
+      cursor = items.isEmpty() ? next : skipCommonPrefix(items.getLast().key(), next);
     }
     return items;
+  }
+
+  /// One file stands for its common prefix. Without the skip, a page with an unusual delimiter
+  /// could walk the whole tree.
+  private String skipCommonPrefix(String lastKey, String next) {
+    var common = scope.recursive() && !lastKey.endsWith("/") ? scope.commonPrefix(lastKey) : null;
+    if (common == null) {
+      return next;
+    }
+    var end =
+        common.substring(scope.directory().length()) + Character.toString(Character.MAX_CODE_POINT);
+    return Utf8Order.isBefore(next, end) ? end : next;
   }
 }

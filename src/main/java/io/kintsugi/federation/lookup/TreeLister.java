@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;

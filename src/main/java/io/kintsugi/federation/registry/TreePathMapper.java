@@ -37,4 +37,9 @@ public final class TreePathMapper {
   public static String toPath(Source source, String key) {
     return source.path().isEmpty() ? key : source.path() + "/" + key;
   }
+
+  /// Returns the key of a path within the source.
+  public static String toKey(Source source, String path) {
+    return path.substring(toPath(source, "").length());
+  }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -15,7 +16,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.federation.lookup.ConflictAliases;
+import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.registry.TreePathMapper;
@@ -40,6 +41,7 @@ public final class TreeFileDeleter {
   private final KeyedSerialExecutor keyQueue;
   private final TreeDirectoryWriter directories;
   private final TreeWriteMetrics metrics;
+  private final LogThrottle failureLog;
 
   public TreeFileDeleter(
       LeaseTerm env,
@@ -54,6 +56,7 @@ public final class TreeFileDeleter {
     this.intents = intents;
     this.keyQueue = keyQueue;
     this.metrics = metrics;
+    failureLog = new LogThrottle(LOG, env::nanos);
   }
 
   public Future<DeletedEntries> delete(Tree tree, DeleteEntries request) {
@@ -92,8 +95,10 @@ public final class TreeFileDeleter {
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          LOG.warn(
-              "Failed to delete key: tree={} key={} error={}", tree.name(), key, failure.text());
+          if (failureLog.tryAcquire()) {
+            LOG.warn(
+                "Failed to delete key: tree={} key={} error={}", tree.name(), key, failure.text());
+          }
           return Future.succeededFuture(
               new DeletedEntry(
                   key, false, failure.code().name(), failure.text(), failure.reason()));

@@ -311,10 +311,13 @@ public final class FileLister {
                 .awaitPendingChanges(path)
                 .compose(_ ->
                     origin.runChecked(
-                        () -> FileStat.fingerprint(origin, path, request.requiredDirectory())))
+                        () -> FileStat.locate(origin, path, request.requiredDirectory())))
                 .onSuccess(_ ->
                     origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
-                .map(FoundFile::new)
+                .map(file ->
+                    new FoundFile(
+                        FileStat.fingerprint(file.entry()),
+                        file.path().equals(path) ? null : file.path()))
                 .recover(cause ->
                     origin.confirmFailure(
                         IoOperationType.READ, cause, request.requiredDirectory())));

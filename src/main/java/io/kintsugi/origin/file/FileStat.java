@@ -36,6 +36,22 @@ public final class FileStat {
   /// @param boundary the directory that a link must not lead out of
   static Fingerprint fingerprint(FileOrigin origin, String path, String boundary)
       throws DriverException {
+    return fingerprint(locate(origin, path, boundary).entry());
+  }
+
+  /// Returns the path to open for a file's content, which is another one if the file is a link.
+  public static String contentPath(FileOrigin origin, String path) throws DriverException {
+    return origin.hasDirectories() ? locate(origin, path, "").path() : path;
+  }
+
+  /// Opens a regular file or a link to one.
+  public static StorageDriver.ReadHandle openRead(FileOrigin origin, String path)
+      throws DriverException {
+    return origin.driver().openRead(contentPath(origin, path));
+  }
+
+  static SymbolicLinkResolver.Target locate(FileOrigin origin, String path, String boundary)
+      throws DriverException {
     if (UserFilePaths.isHidden(path)) {
       throw new DriverException(new DriverError.NotFound(path));
     }
@@ -44,19 +60,19 @@ public final class FileStat {
     }
     var entry = origin.driver().stat(path);
     if (entry.kind() == StorageDriver.Kind.OTHER) {
-      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary));
+      return SymbolicLinkResolver.resolve(origin, path, boundary);
     }
     if (entry.kind() != StorageDriver.Kind.FILE) {
       throw new DriverException(new DriverError.NotFound(path));
     }
-    return fingerprint(entry);
+    return new SymbolicLinkResolver.Target(path, entry);
   }
 
   /// Returns the file below `boundary` that a link leads to, or null.
   static @Nullable Fingerprint findLinkTarget(FileOrigin origin, String path, String boundary)
       throws DriverException {
     try {
-      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary));
+      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary).entry());
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
         return null;

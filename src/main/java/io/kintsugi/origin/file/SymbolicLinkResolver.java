@@ -10,9 +10,12 @@ import org.jspecify.annotations.Nullable;
 /// Resolves symbolic links to regular files, without leaving a directory.
 ///
 /// Every step is taken here instead of by the backend, and no link to a directory is followed. The
-/// result is therefore the file that the backend opens, and it lies below the boundary.
+/// result therefore lies below the boundary. Callers open its path instead of the link.
 final class SymbolicLinkResolver {
   private static final int MAX_LINKS = 8;
+
+  /// A regular file and its path, which contains no link.
+  record Target(String path, StorageDriver.Entry entry) {}
 
   private SymbolicLinkResolver() {}
 
@@ -20,8 +23,7 @@ final class SymbolicLinkResolver {
   /// a link, or if it leads out of `boundary` or to anything but a visible file. Blocks.
   ///
   /// @param boundary a directory; empty for the root
-  static StorageDriver.Entry resolve(FileOrigin origin, String path, String boundary)
-      throws DriverException {
+  static Target resolve(FileOrigin origin, String path, String boundary) throws DriverException {
     var current = path;
     for (int i = 0; i < MAX_LINKS; i++) {
       var target = origin.driver().readLink(current);
@@ -34,7 +36,7 @@ final class SymbolicLinkResolver {
       origin.requireDirectory(UserFilePaths.parent(current));
       var entry = origin.driver().stat(current);
       if (entry.kind() == StorageDriver.Kind.FILE) {
-        return entry;
+        return new Target(current, entry);
       }
     }
     throw new DriverException(new DriverError.NotFound(path));

@@ -60,6 +60,7 @@ public final class TreeContentResource {
       return env.bus()
           .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
           .map(found -> {
+            httpRequest.requireLinkTarget(found.entry(), found.asOf() != null);
             var headers = headers(found.entry(), found.unreachable());
             headers.put("Content-Length", Long.toString(found.entry().fingerprint().sizeBytes()));
             if (found.asOf() != null) {
@@ -73,6 +74,10 @@ public final class TreeContentResource {
     bytes.pause();
     return env.bus()
         .request(TreeContract.READ_ENTRY, new ReadEntry(name, key, range, bytes.ticket()))
+        .map(opened -> {
+          httpRequest.requireLinkTarget(opened.entry(), opened.asOf() != null);
+          return opened;
+        })
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
         .map(opened -> {
           var headers = headers(opened.entry(), opened.unreachable());

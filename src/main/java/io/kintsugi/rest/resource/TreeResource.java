@@ -127,11 +127,13 @@ public final class TreeResource {
     httpRequest.addLogContext("object", key);
     return env.bus()
         .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
-        .map(found ->
-            RestResponse.data(
-                toJson(found.entry())
-                    .mergeIn(completeness(found.unreachable()))
-                    .put("as_of", ResponseEnvelope.timeOrNull(found.asOf()))));
+        .map(found -> {
+          httpRequest.requireLinkTarget(found.entry(), found.asOf() != null);
+          return RestResponse.data(
+              toJson(found.entry())
+                  .mergeIn(completeness(found.unreachable()))
+                  .put("as_of", ResponseEnvelope.timeOrNull(found.asOf())));
+        });
   }
 
   private static RestResponse toResponse(

@@ -2,6 +2,7 @@ package io.kintsugi.rest.support;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.ValidationErrors;
@@ -16,6 +17,7 @@ import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +41,7 @@ public final class RestRequest {
   private final JsonObject query;
   private final JsonObject body;
   private final Map<String, String> logContext = new LinkedHashMap<>();
+  private BiConsumer<TreeContract.Entry, Boolean> linkTargetCheck = (_, _) -> {};
 
   /// Throws INVALID_REQUEST or VALIDATION_ERROR if the request violates the operation's schemas.
   public RestRequest(RoutingContext context, ApiOperation operation, RestRoute route)
@@ -168,5 +171,17 @@ public final class RestRequest {
 
   public boolean isHead() {
     return context != null && context.request().method().equals(HttpMethod.HEAD);
+  }
+
+  /// Sets the implementation of [#requireLinkTarget].
+  public void setLinkTargetCheck(BiConsumer<TreeContract.Entry, Boolean> check) {
+    linkTargetCheck = check;
+  }
+
+  /// Throws FORBIDDEN if the entry is a link to a file that the tree's policy denies to the caller.
+  ///
+  /// @param cached whether the entry is from the offline cache
+  public void requireLinkTarget(TreeContract.Entry entry, boolean cached) {
+    linkTargetCheck.accept(entry, cached);
   }
 }

@@ -85,6 +85,20 @@ public final class S3Authenticator {
         });
   }
 
+  /// Returns the request with the current rights of its key. Fails if the key is no longer valid.
+  public Future<AuthenticatedRequest> refresh(AuthenticatedRequest request) {
+    if (request.principal().isAnonymous()) {
+      return Future.succeededFuture(request);
+    }
+    return keys.resolve(request.principal().credentialId())
+        .map(credentials ->
+            new AuthenticatedRequest(
+                credentials.principalAt(clock.instant()),
+                request.head(),
+                request.payload(),
+                request.signer()));
+  }
+
   private Future<AuthenticatedRequest> verify(
       Attempt attempt, String accessKey, Function<S3Credentials, AuthenticatedRequest> check) {
     var resolved = keys.resolve(accessKey);

@@ -67,7 +67,7 @@ public final class S3Authorizer {
       case S3Operation.GetObject op ->
           object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
       case S3Operation.GetObjectAttributes op ->
-          object(S3Action.GET_OBJECT, op.bucket(), op.key(), op.versionId());
+          object(S3Action.GET_OBJECT_ATTRIBUTES, op.bucket(), op.key(), op.versionId());
 
       case S3Operation.PutObject op -> object(S3Action.PUT_OBJECT, op.bucket(), op.key(), null);
       case S3Operation.DeleteObject op ->

@@ -12,9 +12,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -40,6 +40,7 @@ public record SigV4Signature(
     long expiresSeconds) {
 
   static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(15);
+  private static final int MAX_SIGNED_HEADERS = 512;
   private static final long MAX_EXPIRES_SECONDS = Duration.ofDays(7).toSeconds();
 
   /// The `x-amz-` headers that may be unsigned. The signature already covers the payload hash and
@@ -172,9 +173,12 @@ public record SigV4Signature(
     if (!parts[n - 2].equals("s3")) {
       throw malformed(presigned, "the service in the credential must be s3");
     }
-    var names = new ArrayList<String>();
+    var names = new LinkedHashSet<String>();
     for (var name : signedHeaders.split(";", -1)) {
-      names.add(name.toLowerCase(Locale.ROOT));
+      // Each repetition would copy the header's value into the canonical request.
+      if (!names.add(name.toLowerCase(Locale.ROOT)) || names.size() > MAX_SIGNED_HEADERS) {
+        throw malformed(presigned, "SignedHeaders repeats a name or has too many");
+      }
     }
     var parsed =
         new SigV4Signature(

@@ -3,6 +3,7 @@ package io.kintsugi.s3.authorization;
 import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.AccessControlList.AclPermission;
 import io.kintsugi.authorization.AccessControlList.Entry;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -11,10 +12,13 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Converts ACLs from request headers and XML, and to XML. The canonical id of a user is the user's
@@ -29,6 +33,7 @@ public final class AclCodec {
   private static final int MAX_ENTRIES = 100;
   private static final Pattern HEADER_GRANTEE =
       Pattern.compile("(id|uri|emailAddress) ?= ?\"?([^\"]+)\"?", Pattern.CASE_INSENSITIVE);
+  private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
   private static final Map<String, String> GROUP_URIS =
       Map.of(
           AccessControlList.ALL_USERS, "http://acs.amazonaws.com/groups/global/AllUsers",
@@ -104,6 +109,38 @@ public final class AclCodec {
     return entries;
   }
 
+  /// Returns, by header name, the values that grant what the ACL shares with others, or a part of
+  /// it.
+  static Map<String, List<String>> equivalentHeaders(
+      AccessControlList acl, String owner, String bucketOwner) {
+    var granted = new LinkedHashSet<Entry>();
+    for (var entry : acl.entries()) {
+      for (var permission : AclPermission.values()) {
+        if (entry.includes(permission)
+            && !entry.grantee().equals(owner)
+            && !entry.grantee().equals(bucketOwner)) {
+          granted.add(new Entry(entry.grantee(), permission));
+        }
+      }
+    }
+    var headers = new HashMap<String, List<String>>();
+    for (var entry : granted) {
+      var name = entry.permission().name().toLowerCase(Locale.ROOT).replace('_', '-');
+      var type = isGroup(entry.grantee()) ? "uri=" : "id=";
+      var grantee = GROUP_URIS.getOrDefault(entry.grantee(), entry.grantee());
+      headers
+          .computeIfAbsent(GRANT_HEADER_PREFIX + name, _ -> new ArrayList<>())
+          .addAll(List.of(type + grantee, type + '"' + grantee + '"'));
+    }
+    // The last entry of a canned ACL is the one that sets it apart.
+    headers.put(
+        CANNED_HEADER,
+        Stream.of("public-read", "public-read-write", "authenticated-read", "log-delivery-write")
+            .filter(name -> granted.contains(cannedEntries(name, bucketOwner).getLast()))
+            .toList());
+    return headers;
+  }
+
   /// Parses the body of PutBucketAcl or PutObjectAcl, which cannot change the owner.
   public static AccessControlList fromXml(byte[] document, String owner) {
     try {
@@ -152,12 +189,12 @@ public final class AclCodec {
     return null;
   }
 
-  /// [AclValidator] checks that the user exists.
+  /// Checks only the syntax of the name; see [AclValidator].
   private static String parseUser(String name, boolean isEmail) {
     if (isEmail && !name.contains("@")) {
       throw S3GatewayException.of(S3ErrorCode.UNRESOLVABLE_GRANT_BY_EMAIL);
     }
-    if (isGroup(name)) {
+    if (!USER_NAME.matcher(name).matches()) {
       throw unknownUser(name);
     }
     return name;

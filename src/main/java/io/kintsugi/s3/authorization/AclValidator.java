@@ -1,9 +1,12 @@
 package io.kintsugi.s3.authorization;
 
 import io.kintsugi.authorization.AccessControlList;
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.authorization.PublicAccessBlock;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -11,8 +14,9 @@ import io.vertx.core.Future;
 import java.util.TreeSet;
 
 /// Checks whether a bucket accepts a new ACL for itself or for one of its objects.
-public record AclValidator(RuntimeEnvironment env) {
-  /// Fails if the ACL is public although that is blocked, or if it names an unknown user.
+public record AclValidator(RuntimeEnvironment env, Principal caller) {
+  /// Fails if the ACL is public although that is blocked, or if an administrator names an unknown
+  /// user. Other callers must not learn which users exist.
   ///
   /// @param owner the owner of the bucket or object that the ACL is for
   public Future<Void> validate(BucketAccessRules rules, AccessControlList acl, String owner) {
@@ -24,7 +28,7 @@ public record AclValidator(RuntimeEnvironment env) {
     acl.entries().forEach(entry -> unknown.add(entry.grantee()));
     unknown.removeIf(
         name -> AclCodec.isGroup(name) || name.equals(owner) || name.equals(rules.owner()));
-    if (unknown.isEmpty()) {
+    if (unknown.isEmpty() || !AccessPolicy.allows(caller, Permission.ADMIN)) {
       return Future.succeededFuture();
     }
     return env.bus()

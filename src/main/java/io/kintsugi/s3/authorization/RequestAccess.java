@@ -2,18 +2,25 @@ package io.kintsugi.s3.authorization;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.AccessDecision;
 import io.kintsugi.authorization.AccessRequest;
 import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.PolicyEvaluation;
 import io.kintsugi.authorization.S3Action;
+import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.web.auth.HttpConditionValues;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +35,13 @@ public final class RequestAccess {
   private final S3Operation operation;
   private final HttpConditionValues http;
   private final BucketAccessRules rules;
+
+  private final PolicyEvaluation evaluation = new PolicyEvaluation();
+  private @Nullable Map<String, String> headerTags;
+  private Map<String, List<String>> aclEquivalents = Map.of();
+
+  /// The check for the action of the request itself.
+  private @Nullable Check targetCheck;
 
   /// The check for the existing object that the request refers to, which is the source of a copy.
   private @Nullable Check objectCheck;
@@ -60,6 +74,11 @@ public final class RequestAccess {
     return newObjectAttributes;
   }
 
+  /// Prepares for decisions on each of the entries in the request body.
+  public void expectEntries(int count) {
+    evaluation.allowEntries(count);
+  }
+
   /// Decides on a further action in the bucket that the request addresses.
   public boolean allows(S3Action action, String bucket, String key, @Nullable String versionId) {
     var check = new Check(new RequiredAccess(action, bucket, key, versionId), rules);
@@ -89,6 +108,64 @@ public final class RequestAccess {
   public void requireObjectAccess(Map<String, String> attributes) {
     if (objectCheck != null && authorizedAttributes != null) {
       require(objectCheck, decide(objectCheck, attributes, null));
+    }
+  }
+
+  /// Throws AccessDenied if the file that the request reads is a link to one that is denied.
+  ///
+  /// @param cached whether the entry is from the offline cache
+  public void requireLinkTarget(TreeContract.Entry entry, boolean cached) {
+    if (objectCheck != null
+        && objectCheck
+            .rules()
+            .deniesLinkTarget(toRequest(objectCheck.access(), null), entry, cached)) {
+      require(objectCheck, AccessDecision.DENIED_BY_POLICY);
+    }
+  }
+
+  /// Throws AccessDenied if a rule could delete something that a Deny keeps the caller from
+  /// deleting. A caller who may replace the policy could lift the Deny, and is exempt.
+  public void requireLifecycleRules(String bucket, List<RetentionRule> lifecycle) {
+    var replace = new RequiredAccess(S3Action.PUT_BUCKET_POLICY, bucket, null, null);
+    if (decide(new Check(replace, rules), null).isAllowed()) {
+      return;
+    }
+    expectEntries(lifecycle.size());
+    for (var rule : lifecycle) {
+      for (var action : actionsOf(rule)) {
+        var request = new AccessRequest(principal, action, bucket, rule.prefix(), http, evaluation);
+        if (rule.enabled() && rules.mayDenyUnder(request)) {
+          throw S3GatewayException.of(
+              S3ErrorCode.ACCESS_DENIED,
+              "The bucket policy denies %s for keys that the rule %s covers."
+                  .formatted(action.policyName(), rule.id()));
+        }
+      }
+    }
+  }
+
+  private static List<S3Action> actionsOf(RetentionRule rule) {
+    var actions = new ArrayList<S3Action>();
+    if (rule.expireAfterMillis() != null || rule.expireAt() != null) {
+      actions.add(S3Action.DELETE_OBJECT);
+    }
+    if (rule.noncurrentAfterMillis() != null || rule.removeDeleteMarkers()) {
+      actions.add(S3Action.DELETE_OBJECT_VERSION);
+    }
+    if (rule.abortUploadsAfterMillis() != null) {
+      actions.add(S3Action.ABORT_MULTIPART_UPLOAD);
+    }
+    return actions;
+  }
+
+  /// Repeats the decision with the ACL that the request sets, in whatever form. Throws
+  /// AccessDenied.
+  ///
+  /// @param owner the owner of the bucket or object that the ACL is for
+  public void requireWithAcl(AccessControlList acl, String owner) {
+    if (targetCheck != null && rules.hasPolicy() && acl.sharesBeyond(owner, rules.owner())) {
+      aclEquivalents = AclCodec.equivalentHeaders(acl, owner, rules.owner());
+      require(targetCheck, decide(targetCheck, authorizedAttributes));
     }
   }
 
@@ -159,8 +236,14 @@ public final class RequestAccess {
     }
     var object = objectCheck.access();
     var listing = new RequiredAccess(S3Action.LIST_BUCKET, object.bucket(), object.key(), null);
-    var values = new S3ConditionValues(http, head, operation, listing, null);
-    var request = new AccessRequest(principal, S3Action.LIST_BUCKET, object.bucket(), null, values);
+    var request =
+        new AccessRequest(
+            principal,
+            S3Action.LIST_BUCKET,
+            object.bucket(),
+            null,
+            valuesOf(listing, null),
+            evaluation);
     try {
       return objectCheck.rules().decide(request, null).isAllowed();
     } catch (RuntimeException _) {
@@ -186,11 +269,29 @@ public final class RequestAccess {
         access.action(),
         access.bucket(),
         access.key(),
-        new S3ConditionValues(http, head, operation, access, body));
+        valuesOf(access, body),
+        evaluation);
+  }
+
+  private S3ConditionValues valuesOf(
+      RequiredAccess access, S3ConditionValues.@Nullable BodyValues body) {
+    return new S3ConditionValues(
+        http, head, operation, access, this::headerTags, aclEquivalents, body);
+  }
+
+  private Map<String, String> headerTags() {
+    if (headerTags == null) {
+      headerTags = TagSet.fromHeader(head);
+    }
+    return headerTags;
   }
 
   boolean setsTags(RequiredAccess access) {
-    return !new S3ConditionValues(http, head, operation, access, null).tags().isEmpty();
+    return !valuesOf(access, null).tags().isEmpty();
+  }
+
+  void setTargetCheck(Check check) {
+    targetCheck = check;
   }
 
   void setObjectCheck(Check check) {

@@ -69,6 +69,7 @@ public final class S3AccessControl {
       return principal.isAnonymous() ? Future.failedFuture(denied()) : Future.succeededFuture();
     }
     var target = new Check(required.getFirst(), rules);
+    access.setTargetCheck(target);
     return authorizeTarget(context, operation, access, target)
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
@@ -94,17 +95,19 @@ public final class S3AccessControl {
             && AccessPolicy.allows(principal, Permission.ADMIN))) {
       return BucketAccessRules.DEFAULT;
     }
-    return BucketAccessRules.of(
-        stored.parsed(BucketDocumentKind.ACL, BucketAcl.class, BucketAcl::decode),
-        stored.parsed(
-            BucketDocumentKind.POLICY,
-            BucketPolicy.class,
-            text -> BucketPolicyParser.parse(bucket, text)),
-        ObjectOwnership.fromWireName(stored.text(BucketDocumentKind.OWNERSHIP)),
-        stored.parsed(
-            BucketDocumentKind.PUBLIC_ACCESS_BLOCK,
-            PublicAccessBlock.class,
-            PublicAccessBlock::decode));
+    var rules =
+        BucketAccessRules.of(
+            stored.parsed(BucketDocumentKind.ACL, BucketAcl.class, BucketAcl::decode),
+            stored.parsed(
+                BucketDocumentKind.POLICY,
+                BucketPolicy.class,
+                text -> BucketPolicyParser.parse(bucket, text)),
+            ObjectOwnership.fromWireName(stored.text(BucketDocumentKind.OWNERSHIP)),
+            stored.parsed(
+                BucketDocumentKind.PUBLIC_ACCESS_BLOCK,
+                PublicAccessBlock.class,
+                PublicAccessBlock::decode));
+    return isTree.test(bucket) ? rules.forTree() : rules;
   }
 
   private Future<Void> authorizeTarget(
@@ -206,6 +209,7 @@ public final class S3AccessControl {
       throw S3GatewayException.of(S3ErrorCode.ACL_NOT_SUPPORTED);
     }
     var acl = requested == null ? AccessControlList.ownerOnly(owner) : requested;
+    access.requireWithAcl(acl, owner);
     for (var action :
         impliedActions(context, access, write, acl.sharesBeyond(owner, rules.owner()))) {
       access.requireImplied(write, action, null);
@@ -222,7 +226,7 @@ public final class S3AccessControl {
       attributes.put(VersionAttributes.ACL, acl.encode());
     }
     access.setNewObjectAttributes(attributes);
-    return new AclValidator(env).validate(rules, acl, owner);
+    return new AclValidator(env, context.authenticated().principal()).validate(rules, acl, owner);
   }
 
   private static String newObjectOwner(

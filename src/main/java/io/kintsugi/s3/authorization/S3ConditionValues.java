@@ -1,6 +1,7 @@
 package io.kintsugi.s3.authorization;
 
 import static io.kintsugi.authorization.ConditionValues.optional;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.authorization.ConditionKeys;
 import io.kintsugi.authorization.ConditionValues;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// The condition values of an S3 request, for one of the actions that it needs.
@@ -25,16 +27,18 @@ import org.jspecify.annotations.Nullable;
 /// it. Otherwise a client could meet a condition with a header that has no effect, or evade one
 /// with another spelling.
 ///
+/// @param headerTags parses the tags in the request's header
+/// @param aclEquivalents the result of [AclCodec#equivalentHeaders], or empty until known
 /// @param body the values from the request body or the source of a copy, or null until known
 record S3ConditionValues(
     HttpConditionValues http,
     S3RequestHead head,
     S3Operation operation,
     RequiredAccess access,
+    Supplier<Map<String, String>> headerTags,
+    Map<String, List<String>> aclEquivalents,
     @Nullable BodyValues body)
     implements ConditionValues {
-  private static final String LOCK_PREFIX = "s3:object-lock-";
-
   /// The tags and the object lock settings that a request sets.
   record BodyValues(
       Map<String, String> tags,
@@ -54,7 +58,8 @@ record S3ConditionValues(
       case ConditionKeys.REQUEST_TAG_KEYS -> List.copyOf(tags().keySet());
       case ConditionKeys.PREFIX -> listParameter("prefix");
       case ConditionKeys.DELIMITER -> listParameter("delimiter");
-      case ConditionKeys.MAX_KEYS -> listParameter("max-keys");
+      case ConditionKeys.MAX_KEYS ->
+          listParameter(operation instanceof S3Operation.ListUploads ? "max-uploads" : "max-keys");
       case ConditionKeys.VERSION_ID -> optional(access.versionId());
       case ConditionKeys.COPY_SOURCE -> optional(copySource());
       case ConditionKeys.METADATA_DIRECTIVE -> optional(metadataDirective());
@@ -73,13 +78,8 @@ record S3ConditionValues(
 
   @Override
   public boolean isCheckedElsewhere(String key) {
-    boolean tagOrLock =
-        key.startsWith(ConditionKeys.REQUEST_TAG_PREFIX)
-            || key.equals(ConditionKeys.REQUEST_TAG_KEYS)
-            || key.startsWith(LOCK_PREFIX);
-    boolean precondition =
-        key.equals(ConditionKeys.IF_MATCH) || key.equals(ConditionKeys.IF_NONE_MATCH);
-    boolean fixedAtCreation = tagOrLock || ConditionKeys.CREATION_HEADERS.contains(key);
+    boolean precondition = ConditionKeys.isPrecondition(key);
+    boolean fixedAtCreation = ConditionKeys.isFixedAtCreation(key);
     if (isCopySource()) {
       return false;
     }
@@ -88,8 +88,30 @@ record S3ConditionValues(
       case S3Operation.UploadPart _, S3Operation.UploadPartCopy _ ->
           precondition || fixedAtCreation;
       case S3Operation.CompleteUpload _ -> fixedAtCreation;
-      default -> tagOrLock && body == null && hasValuesInBody();
+      default -> ConditionKeys.isTagOrLock(key) && body == null && hasValuesInBody();
     };
+  }
+
+  @Override
+  public List<String> equivalents(String key) {
+    return usesHeader(key)
+        ? aclEquivalents.getOrDefault(key.substring(key.indexOf(':') + 1), List.of())
+        : List.of();
+  }
+
+  @Override
+  public @Nullable Listing listing() {
+    var options =
+        switch (operation) {
+          case S3Operation.ListObjectsV1 list -> list.listOptions();
+          case S3Operation.ListObjectsV2 list -> list.listOptions();
+          case S3Operation.ListObjectVersions list -> list.listOptions();
+          case S3Operation.ListUploads list -> list.listOptions();
+          default -> null;
+        };
+    return options == null
+        ? null
+        : new Listing(options.prefix(), requireNonNullElse(options.delimiter(), ""), options.max());
   }
 
   /// The handlers of these operations repeat the decision once they have read the body.
@@ -123,12 +145,7 @@ record S3ConditionValues(
 
   /// The listing that decides whether a missing key is revealed has that key as its prefix.
   private List<String> listParameter(String name) {
-    boolean lists =
-        operation instanceof S3Operation.ListObjectsV1
-            || operation instanceof S3Operation.ListObjectsV2
-            || operation instanceof S3Operation.ListObjectVersions
-            || operation instanceof S3Operation.ListUploads;
-    if (lists) {
+    if (listing() != null) {
       return optional(head.param(name));
     }
     return optional(
@@ -151,7 +168,7 @@ record S3ConditionValues(
       return body.tags();
     }
     boolean inherited = operation instanceof S3Operation.CopyObject && !TagSet.replacesTags(head);
-    return createsObject() && !inherited ? TagSet.fromHeader(head) : Map.of();
+    return createsObject() && !inherited ? headerTags.get() : Map.of();
   }
 
   /// A value from a form or a presigned URL can have surrounding spaces, which handlers ignore.

@@ -24,14 +24,14 @@ import org.jspecify.annotations.Nullable;
 /// loads in progress are kept apart, so that made-up names cannot evict a bucket.
 public final class BucketDocumentCache {
   private static final long TTL_NANOS = CatalogAttributeContract.DOCUMENT_TTL.toNanos();
-  private static final long MAX_CHARS = 4L * 1024 * 1024;
-  private static final int ENTRY_OVERHEAD_CHARS = 512;
+  private static final long MAX_BYTES = 8L * 1024 * 1024;
+  private static final int ENTRY_OVERHEAD_BYTES = 1024;
   private static final int MAX_NAME_LENGTH = 63;
 
   /// @param loadStartNanos the documents reflect every change that was committed before this time
   private record Entry(long loadStartNanos, Future<BucketDocuments> documents) {
     int weight() {
-      return ENTRY_OVERHEAD_CHARS + documents.result().totalChars();
+      return ENTRY_OVERHEAD_BYTES + documents.result().estimatedBytes();
     }
   }
 
@@ -39,7 +39,7 @@ public final class BucketDocumentCache {
   private final Cache<String, Entry> entries =
       Caffeine.newBuilder()
           .executor(Runnable::run)
-          .maximumWeight(MAX_CHARS)
+          .maximumWeight(MAX_BYTES)
           .<String, Entry>weigher((_, entry) -> entry.weight())
           .build();
   private final Map<String, Entry> loading = new HashMap<>();

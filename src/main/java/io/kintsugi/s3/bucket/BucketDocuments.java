@@ -77,8 +77,16 @@ public final class BucketDocuments {
     return exists && texts.equals(other);
   }
 
-  int totalChars() {
-    return texts.values().stream().mapToInt(String::length).sum();
+  /// Estimates the heap of the texts and their parsed forms. Patterns take far more than their
+  /// text.
+  int estimatedBytes() {
+    int bytes = 0;
+    for (var text : texts.entrySet()) {
+      boolean hasPatterns =
+          text.getKey() == BucketDocumentKind.POLICY || text.getKey() == BucketDocumentKind.CORS;
+      bytes += text.getValue().length() * (hasPatterns ? 16 : 2);
+    }
+    return bytes;
   }
 
   private void requireAvailable() {

@@ -1,7 +1,5 @@
 package io.kintsugi.s3.cors;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -26,12 +24,16 @@ public record CorsConfiguration(List<CorsRule> rules) {
   }
 
   static CorsConfiguration parse(String document) {
-    return parse(document.getBytes(UTF_8));
+    return parse(XmlElement.parseStored(document, ROOT));
   }
 
   /// Throws MalformedXML or InvalidRequest if the document is invalid.
   public static CorsConfiguration parse(byte[] document) {
-    var rules = XmlElement.parse(document, ROOT).allowOnly("CORSRule").children();
+    return parse(XmlElement.parse(document, ROOT));
+  }
+
+  private static CorsConfiguration parse(XmlElement root) {
+    var rules = root.allowOnly("CORSRule").children();
     if (rules.isEmpty() || rules.size() > MAX_RULES) {
       throw XmlElement.malformed("A CORS configuration must have 1 to " + MAX_RULES + " rules.");
     }
@@ -48,9 +50,9 @@ public record CorsConfiguration(List<CorsRule> rules) {
     var rule =
         new CorsRule(
             id,
-            values(element, "AllowedOrigin", 1),
+            values(element, "AllowedOrigin", 1).stream().map(CorsPattern::ofOrigin).toList(),
             values(element, "AllowedMethod", 0),
-            values(element, "AllowedHeader", 1),
+            values(element, "AllowedHeader", 1).stream().map(CorsPattern::ofHeader).toList(),
             values(element, "ExposeHeader", 0),
             parseMaxAge(element.childText("MaxAgeSeconds")));
     if (rule.origins().isEmpty() || rule.methods().isEmpty()) {
@@ -98,9 +100,9 @@ public record CorsConfiguration(List<CorsRule> rules) {
     var xml = XmlWriter.document(ROOT);
     for (var rule : rules) {
       xml.open("CORSRule").put("ID", rule.id());
-      rule.origins().forEach(origin -> xml.put("AllowedOrigin", origin));
+      rule.origins().forEach(origin -> xml.put("AllowedOrigin", origin.text()));
       rule.methods().forEach(method -> xml.put("AllowedMethod", method));
-      rule.allowedHeaders().forEach(header -> xml.put("AllowedHeader", header));
+      rule.allowedHeaders().forEach(header -> xml.put("AllowedHeader", header.text()));
       rule.exposedHeaders().forEach(header -> xml.put("ExposeHeader", header));
       xml.put("MaxAgeSeconds", rule.maxAgeSeconds()).close();
     }

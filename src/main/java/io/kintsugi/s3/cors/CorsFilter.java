@@ -27,6 +27,10 @@ public final class CorsFilter {
       "Origin, Access-Control-Request-Headers, Access-Control-Request-Method";
   private static final String REQUEST_METHOD = "access-control-request-method";
 
+  // With the size of a configuration, these bound the time that matching takes.
+  private static final int MAX_REQUESTED_HEADERS = 128;
+  private static final int MAX_ORIGIN_LENGTH = 512;
+
   private final BucketDocumentCache documents;
   private final boolean developmentSecret;
 
@@ -51,7 +55,13 @@ public final class CorsFilter {
         Arrays.stream(requested.toLowerCase(Locale.ROOT).split(",", -1))
             .map(String::strip)
             .filter(name -> !name.isEmpty())
+            .limit(MAX_REQUESTED_HEADERS + 1)
             .toList();
+    if (headers.size() > MAX_REQUESTED_HEADERS) {
+      throw S3GatewayException.of(
+          S3ErrorCode.BAD_REQUEST,
+          "A preflight request can ask for at most " + MAX_REQUESTED_HEADERS + " headers.");
+    }
     return load(head, hostBucket)
         .map(loaded ->
             findRule(loaded, origin, method, headers)
@@ -110,7 +120,7 @@ public final class CorsFilter {
   private Optional<CorsRule> findRule(
       BucketDocuments bucket, String origin, String method, List<String> headers) {
     var configuration = CorsHandlers.configurationOf(bucket);
-    if (configuration == null) {
+    if (configuration == null || origin.length() > MAX_ORIGIN_LENGTH) {
       return Optional.empty();
     }
     return configuration.rules().stream()

@@ -47,8 +47,12 @@ public final class CorsHandlers {
   }
 
   private Future<Void> put(S3RequestContext context, String bucket) {
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(document -> CorsConfiguration.parse(document).toXml().toString())
+    return BufferedRequestBody.parse(
+            env,
+            context,
+            MAX_DOCUMENT_BYTES,
+            true,
+            document -> CorsConfiguration.parse(document).toXml().toString())
         .compose(xml -> documents.put(bucket, BucketDocumentKind.CORS, xml))
         .onSuccess(_ -> context.exchange().respond(200));
   }

@@ -3,20 +3,19 @@ package io.kintsugi.s3.cors;
 import io.kintsugi.core.Pure;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// One CORS rule. An origin or allowed header may contain one `*`, which matches any text.
+/// One CORS rule.
 @Pure
-public record CorsRule(
+record CorsRule(
     @Nullable String id,
-    List<String> origins,
+    List<CorsPattern> origins,
     List<String> methods,
-    List<String> allowedHeaders,
+    List<CorsPattern> allowedHeaders,
     List<String> exposedHeaders,
     @Nullable Integer maxAgeSeconds) {
-  public CorsRule {
+  CorsRule {
     origins = List.copyOf(origins);
     methods = List.copyOf(methods);
     allowedHeaders = List.copyOf(allowedHeaders);
@@ -26,30 +25,29 @@ public record CorsRule(
   /// @param headers the lower-case names that a preflight request lists
   boolean matches(String origin, String method, List<String> headers) {
     return methods.contains(method)
-        && origins.stream().anyMatch(pattern -> matchesPattern(pattern, origin))
-        && headers.stream().allMatch(this::allowsHeader);
+        && matchesAny(origins, origin)
+        && headers.stream().allMatch(name -> matchesAny(allowedHeaders, name));
   }
 
-  private boolean allowsHeader(String name) {
-    return allowedHeaders.stream()
-        .anyMatch(pattern -> matchesPattern(pattern.toLowerCase(Locale.ROOT), name));
-  }
-
-  private static boolean matchesPattern(String pattern, String text) {
-    int wildcard = pattern.indexOf('*');
-    if (wildcard < 0) {
-      return pattern.equals(text);
+  private static boolean matchesAny(List<CorsPattern> patterns, String value) {
+    for (var pattern : patterns) {
+      if (pattern.matches(value)) {
+        return true;
+      }
     }
-    return text.length() >= pattern.length() - 1
-        && text.startsWith(pattern.substring(0, wildcard))
-        && text.endsWith(pattern.substring(wildcard + 1));
+    return false;
+  }
+
+  /// Returns whether the rule has exactly this text as an allowed origin.
+  boolean namesOrigin(String text) {
+    return origins.stream().anyMatch(pattern -> pattern.text().equals(text));
   }
 
   /// Returns the response headers for a request that matches. Like S3, a rule for all origins does
   /// not allow credentials.
   Map<String, String> responseHeaders(String origin, List<String> requestedHeaders) {
     var headers = new LinkedHashMap<String, String>();
-    if (origins.contains("*")) {
+    if (namesOrigin("*")) {
       headers.put("Access-Control-Allow-Origin", "*");
     } else {
       headers.put("Access-Control-Allow-Origin", origin);

@@ -19,7 +19,7 @@ final class DevelopmentOriginPolicy {
   /// A wildcard covers only pages on this machine. Any page can obtain the origin `null`.
   static boolean trusts(CorsRule rule, String origin) {
     return LOOPBACK_ORIGIN.matcher(origin).matches()
-        || (rule.origins().contains(origin) && !origin.equals("null"));
+        || (rule.namesOrigin(origin) && !origin.equals("null"));
   }
 
   static void checkOperation(S3Operation operation) {

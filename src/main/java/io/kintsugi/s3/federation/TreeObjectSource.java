@@ -47,6 +47,7 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
     return env.bus()
         .request(TreeContract.FIND_ENTRY, new FindEntry(get.bucket(), get.key()))
         .map(found -> {
+          exchange.access().requireLinkTarget(found.entry(), found.asOf() != null);
           addCompletenessHeaders(exchange, found.unreachable());
           exchange.addResponseHeader(
               AS_OF_HEADER,
@@ -66,6 +67,7 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
             TreeContract.READ_ENTRY,
             new ReadEntry(request.bucket(), request.key(), request.range(), request.destination()))
         .map(opened -> {
+          exchange.access().requireLinkTarget(opened.entry(), opened.asOf() != null);
           addCompletenessHeaders(exchange, opened.unreachable());
           exchange.addResponseHeader("x-kintsugi-served-from", opened.servedFrom());
           var entry = opened.entry();

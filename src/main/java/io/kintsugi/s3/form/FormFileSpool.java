@@ -40,10 +40,6 @@ import org.jspecify.annotations.Nullable;
 final class FormFileSpool {
   private static final int BLOCK_BYTES = 128 * 1024;
 
-  /// The space to leave for the embedded database and anything else on the file system.
-  private static final long MAX_RESERVE_BYTES = 1L << 30;
-
-  private static final int RESERVE_DIVISOR = 20;
   private static final int TAG_BITS = 128;
   private static final int NONCE_BYTES = 12;
 
@@ -51,10 +47,12 @@ final class FormFileSpool {
 
   private final Vertx vertx;
   private final Path directory;
+  private final FormSpoolSpace space;
   private final Deque<Block> blocks = new ArrayDeque<>();
   private Buffer tail = Buffer.buffer();
   private long sizeBytes;
   private long fileBytes;
+  private long reservedBytes;
   private Future<?> lastOperation = Future.succeededFuture();
   private boolean closed;
   private @Nullable FileChannel file;
@@ -63,6 +61,7 @@ final class FormFileSpool {
   FormFileSpool(Vertx vertx, Path directory) {
     this.vertx = vertx;
     this.directory = directory;
+    space = FormSpoolSpace.of(vertx);
   }
 
   void append(byte[] bytes, int offset, int length) {
@@ -78,7 +77,8 @@ final class FormFileSpool {
     return tail.length() >= BLOCK_BYTES;
   }
 
-  /// Moves the appended bytes to the disk. Fails with STORAGE_ERROR if that is nearly full.
+  /// Moves the appended bytes to the disk. Fails with STORAGE_ERROR if [FormSpoolSpace] has no room
+  /// for them.
   Future<Void> flush() {
     var plaintext = tail;
     long position = fileBytes;
@@ -99,12 +99,8 @@ final class FormFileSpool {
       file = FileChannel.open(path, CREATE_NEW, READ, WRITE, DELETE_ON_CLOSE);
     }
     var volume = directory.toFile();
-    if (volume.getUsableSpace()
-        < Math.min(MAX_RESERVE_BYTES, volume.getTotalSpace() / RESERVE_DIVISOR)) {
-      throw KintsugiException.of(
-          FailureCode.STORAGE_ERROR,
-          "Cannot buffer the form upload: the data directory of the node is nearly full.");
-    }
+    space.reserve(plaintext.length, volume.getUsableSpace(), volume.getTotalSpace());
+    reservedBytes += plaintext.length;
     var sealed = ByteBuffer.wrap(newCipher(Cipher.ENCRYPT_MODE, position).doFinal(plaintext));
     while (sealed.hasRemaining()) {
       file.write(sealed, position + sealed.position());
@@ -156,6 +152,7 @@ final class FormFileSpool {
   void close() {
     closed = true;
     lastOperation.onComplete(_ -> {
+      space.release(reservedBytes);
       var channel = file;
       if (channel != null) {
         vertx.executeBlocking(

@@ -69,7 +69,8 @@ record PostPolicy(Instant expiration, List<Condition> conditions, SizeRange size
   }
 
   PostPolicy {
-    conditions = List.copyOf(conditions);
+    // Repeating a condition would multiply the cost of checking a long field.
+    conditions = conditions.stream().distinct().toList();
   }
 
   /// Throws InvalidPolicyDocument if the policy is malformed.

@@ -53,8 +53,12 @@ public final class BucketAccessHandlers {
         yield Future.succeededFuture();
       }
       case S3Operation.PutBucketPolicy _ ->
-          BufferedRequestBody.read(env, context, ObjectAclHandlers.MAX_DOCUMENT_BYTES, true)
-              .map(body -> validatePolicy(bucket, body, rules))
+          BufferedRequestBody.parse(
+                  env,
+                  context,
+                  ObjectAclHandlers.MAX_DOCUMENT_BYTES,
+                  true,
+                  body -> validatePolicy(bucket, body, rules))
               .compose(text -> documents.put(bucket, BucketDocumentKind.POLICY, text))
               .onSuccess(_ -> context.exchange().respond(204));
       case S3Operation.DeleteBucketPolicy _ -> remove(context, bucket, BucketDocumentKind.POLICY);
@@ -113,7 +117,9 @@ public final class BucketAccessHandlers {
       initial.put(BucketDocumentKind.OWNERSHIP, ownership.wireName());
     }
     var rules = BucketAccessRules.of(bucketAcl, null, null, null);
-    return new AclValidator(env).validate(rules, acl, owner).map(initial);
+    return new AclValidator(env, context.authenticated().principal())
+        .validate(rules, acl, owner)
+        .map(initial);
   }
 
   private static String validatePolicy(String bucket, byte[] body, BucketAccessRules rules) {

@@ -6,7 +6,6 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.s3.authorization.RequestAccess;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
@@ -37,7 +36,7 @@ public final class DeleteHandlers {
   public Future<Void> deleteObject(S3RequestContext context, S3Operation.DeleteObject delete) {
     var condition = parseCondition(context.head());
     var key = new CatalogContract.DeleteKey(delete.key(), delete.versionId(), condition);
-    return delete(context, delete.bucket(), List.of(key))
+    return delete(delete.bucket(), List.of(withBypass(context, delete.bucket(), key)))
         .compose(deleted -> {
           for (var outcome : deleted.keys()) {
             var code = outcome.failedCode();
@@ -72,7 +71,7 @@ public final class DeleteHandlers {
   public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
     return readDeleteRequest(env, context, bucket)
         .compose(document ->
-            delete(context, bucket, distinct(document.keys()))
+            delete(bucket, distinct(document.keys()))
                 .onSuccess(deleted ->
                     context
                         .exchange()
@@ -80,15 +79,14 @@ public final class DeleteHandlers {
         .mapEmpty();
   }
 
+  private static CatalogContract.DeleteKey withBypass(
+      S3RequestContext context, String bucket, CatalogContract.DeleteKey key) {
+    return key.withBypassGovernance(
+        ObjectLockHandlers.bypassesGovernance(context, bucket, key.key(), key.versionId()));
+  }
+
   private Future<CatalogContract.DeleteResult> delete(
-      S3RequestContext context, String bucket, List<CatalogContract.DeleteKey> requested) {
-    var keys =
-        requested.stream()
-            .map(key ->
-                key.withBypassGovernance(
-                    ObjectLockHandlers.bypassesGovernance(
-                        context, bucket, key.key(), key.versionId())))
-            .toList();
+      String bucket, List<CatalogContract.DeleteKey> keys) {
     return env.bus()
         .request(CatalogContract.DELETE_OBJECTS, new CatalogContract.DeleteObjects(bucket, keys));
   }
@@ -144,22 +142,24 @@ public final class DeleteHandlers {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
     }
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(XmlRequestParser::parseDelete)
-        .compose(document -> {
-          var access = context.exchange().access();
-          // A large policy and 1,000 long keys would occupy the event loop for too long.
-          return access.rules().hasPolicy()
-              ? env.compute(() -> authorizeKeys(access, bucket, document))
-              : Future.succeededFuture(authorizeKeys(access, bucket, document));
-        });
+    var exchange = context.exchange();
+    return BufferedRequestBody.parse(
+            env, context, MAX_DOCUMENT_BYTES, true, XmlRequestParser::parseDelete)
+        .compose(document ->
+            // A large policy and 1,000 long keys would occupy the event loop for too long.
+            exchange.access().rules().hasPolicy()
+                ? exchange.compute(() -> authorizeKeys(context, bucket, document))
+                : Future.succeededFuture(authorizeKeys(context, bucket, document)));
   }
 
   private static XmlRequestParser.DeleteRequest authorizeKeys(
-      RequestAccess access, String bucket, XmlRequestParser.DeleteRequest document) {
+      S3RequestContext context, String bucket, XmlRequestParser.DeleteRequest document) {
+    var access = context.exchange().access();
+    access.expectEntries(document.keys().size());
     var allowed = new ArrayList<CatalogContract.DeleteKey>();
     var denied = new ArrayList<CatalogContract.DeleteKey>();
     for (var key : document.keys()) {
+      context.exchange().requireConnected();
       var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
       var read = S3Action.GET_OBJECT.forVersion(key.versionId());
       var etag = key.condition().ifMatch();
@@ -168,7 +168,11 @@ public final class DeleteHandlers {
               && (etag == null
                   || etag.equals("*")
                   || access.allows(read, bucket, key.key(), key.versionId()));
-      (permitted ? allowed : denied).add(key);
+      if (permitted) {
+        allowed.add(withBypass(context, bucket, key));
+      } else {
+        denied.add(key);
+      }
     }
     return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), denied);
   }

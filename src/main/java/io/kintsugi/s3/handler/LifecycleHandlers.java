@@ -40,8 +40,13 @@ public final class LifecycleHandlers {
   }
 
   public Future<Void> put(S3RequestContext context, String bucket) {
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .compose(document -> env.compute(() -> LifecycleXml.parse(document)))
+    var exchange = context.exchange();
+    return BufferedRequestBody.parse(env, context, MAX_DOCUMENT_BYTES, true, LifecycleXml::parse)
+        .compose(rules ->
+            exchange.compute(() -> {
+              exchange.access().requireLifecycleRules(bucket, rules);
+              return rules;
+            }))
         .compose(rules -> save(bucket, rules))
         .onSuccess(_ -> context.exchange().respond(200));
   }

@@ -118,13 +118,14 @@ public final class MultipartHandlers {
     var sizeBytes = PayloadSigningMode.parseLength(head.header("x-amz-mp-object-size"));
     var checksum = ChecksumHeaders.parseObjectChecksum(head);
     var checksumType = ChecksumHeaders.parseType(head);
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, false)
-        .map(document ->
+    return BufferedRequestBody.parse(
+            env, context, MAX_DOCUMENT_BYTES, false, XmlRequestParser::parseCompletedParts)
+        .map(parts ->
             new CatalogMultipartContract.CompleteUpload(
                 stored.bucket(),
                 stored.key(),
                 stored.uploadId(),
-                XmlRequestParser.parseCompletedParts(document),
+                parts,
                 condition,
                 sizeBytes,
                 checksum,

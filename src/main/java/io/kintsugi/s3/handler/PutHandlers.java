@@ -172,7 +172,7 @@ public final class PutHandlers {
       verifier.requireChecksum(algorithm);
     }
     var sink = env.streams().offer();
-    var pump = new RequestBodyPump(env, exchange, verifier, new SinkTarget(sink));
+    var pump = new RequestBodyPump(exchange, verifier, new SinkTarget(sink));
     exchange.onDisconnect(() -> {
       pump.stop(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
       abandon(sink);

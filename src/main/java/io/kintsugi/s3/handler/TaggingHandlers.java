@@ -81,8 +81,12 @@ public final class TaggingHandlers {
   }
 
   private Future<Map<String, String>> readTags(S3RequestContext context, int maxTags) {
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(document -> TagSet.fromXml(XmlElement.parse(document, TagSet.ROOT), maxTags));
+    return BufferedRequestBody.parse(
+        env,
+        context,
+        MAX_DOCUMENT_BYTES,
+        true,
+        document -> TagSet.fromXml(XmlElement.parse(document, TagSet.ROOT), maxTags));
   }
 
   private Future<Void> replaceTags(

@@ -20,6 +20,10 @@ final class AwsChunkedDecoder {
   private static final int MAX_LINE_LENGTH = 1024;
   private static final int MAX_TRAILER_LENGTH = 8192;
   private static final int MAX_SIZE_DIGITS = 15;
+
+  /// How far the framing may exceed the payload. Each chunk costs a parse and possibly a signature.
+  private static final int MAX_EXCESS_FRAMING_BYTES = 256 * 1024;
+
   private static final String CHUNK_SIGNATURE = "chunk-signature=";
   private static final String TRAILER_SIGNATURE = "x-amz-trailer-signature";
 
@@ -41,6 +45,7 @@ final class AwsChunkedDecoder {
   private long chunkRemainingBytes;
   private long declaredBytes;
   private long decodedBytes;
+  private long framingBytes;
   private int trailerLength;
   private String previousSignature;
   private String chunkSignature = "";
@@ -72,6 +77,10 @@ final class AwsChunkedDecoder {
         if (chunkRemainingBytes == 0) {
           state = State.CHUNK_END;
         }
+      } else if (++framingBytes > decodedBytes + payloadBytes + MAX_EXCESS_FRAMING_BYTES) {
+        throw S3GatewayException.of(
+            S3ErrorCode.INVALID_REQUEST,
+            "The chunks of the body are too small. Send at least 8 KiB in each.");
       } else {
         parseFraming((char) (bytes[position++] & 0xff));
       }

@@ -1,6 +1,5 @@
 package io.kintsugi.s3.http;
 
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -38,7 +37,6 @@ public final class RequestBodyPump {
   /// Smaller batches are hashed inline, which is cheaper than switching threads.
   private static final int MAX_INLINE_BYTES = 16 * 1024;
 
-  private final RuntimeEnvironment env;
   private final S3Exchange exchange;
   private final RequestBodyVerifier verifier;
   private final Target target;
@@ -49,16 +47,14 @@ public final class RequestBodyPump {
   private boolean busy;
   private boolean ended;
 
-  public RequestBodyPump(
-      RuntimeEnvironment env, S3Exchange exchange, RequestBodyVerifier verifier, Target target) {
-    this.env = env;
+  public RequestBodyPump(S3Exchange exchange, RequestBodyVerifier verifier, Target target) {
     this.exchange = exchange;
     this.verifier = verifier;
     this.target = target;
   }
 
-  /// Completes with the verified checksum headers when the entire body is written. The caller must
-  /// end the target.
+  /// Completes with the verified checksum headers when the entire body is written and the request
+  /// is still authorized. The caller must end the target.
   public Future<Map<String, String>> run() {
     var request = exchange.body();
     request.handler(this::onData);
@@ -140,7 +136,8 @@ public final class RequestBodyPump {
       decodeInline(batch, last);
     } else {
       busy = true;
-      env.compute(() -> decode(batch, last))
+      exchange
+          .compute(() -> decode(batch, last))
           .onFailure(this::stop)
           .onSuccess(decoded -> {
             busy = false;
@@ -193,7 +190,11 @@ public final class RequestBodyPump {
     }
     decoded.payload().forEach(target::write);
     if (decoded.checksumHeaders() != null) {
-      done.tryComplete(decoded.checksumHeaders());
+      busy = true;
+      exchange
+          .requireStillAuthorized()
+          .onSuccess(_ -> done.tryComplete(decoded.checksumHeaders()))
+          .onFailure(this::stop);
     } else {
       pump();
     }

@@ -28,21 +28,20 @@ import java.time.Instant;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// One S3 HTTP request and its response. Guarantees that at most one response is sent, however
 /// success, failure and disconnection race.
 public final class S3Exchange {
-  private static final Logger LOG = LoggerFactory.getLogger(S3Exchange.class);
-
   /// How long the body of a rejected request is drained. Many clients read the response only after
   /// sending everything.
   private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(5);
 
-  private static final int MIN_SERVER_ERROR_STATUS = 500;
+  /// After this time, the authorization of a request no longer counts for its body.
+  private static final Duration AUTHORIZATION_LIFETIME = Duration.ofSeconds(5);
 
   /// The status for metrics if the connection closed before any response, as in nginx.
   private static final int CLIENT_CLOSED_STATUS = 499;
@@ -52,6 +51,8 @@ public final class S3Exchange {
   private final RequestClient client;
   private final ConnectionIdleTracker idleTracker;
   private final S3RequestMetrics metrics;
+  private final S3ErrorLog errorLog;
+  private final Duration idleTimeout;
   private final String id;
   private final long startNanos;
   private final boolean expectsContinue;
@@ -63,7 +64,10 @@ public final class S3Exchange {
   private boolean continueSent;
   private boolean responseStarted;
   private boolean keepAliveStarted;
-  private boolean disconnected;
+  private Supplier<Future<?>> reauthorization = Future::succeededFuture;
+
+  /// Also read by the compute pool.
+  private volatile boolean disconnected;
 
   /// The status for metrics if the response failed after its headers were sent, otherwise 0.
   private int lateErrorStatus;
@@ -73,12 +77,16 @@ public final class S3Exchange {
       HttpServerRequest request,
       RequestClient client,
       ConnectionIdleTracker idleTracker,
-      S3RequestMetrics metrics) {
+      S3RequestMetrics metrics,
+      S3ErrorLog errorLog,
+      Duration idleTimeout) {
     this.env = env;
     this.request = request;
     this.client = client;
     this.idleTracker = idleTracker;
     this.metrics = metrics;
+    this.errorLog = errorLog;
+    this.idleTimeout = idleTimeout;
     body = request;
     id = HexFormat.of().withUpperCase().toHexDigits(env.random().nextLong());
     // The request id doubles as the trace id, so it finds all log lines of the request.
@@ -138,6 +146,10 @@ public final class S3Exchange {
     return idleTracker;
   }
 
+  Duration idleTimeout() {
+    return idleTimeout;
+  }
+
   public void setOperation(S3Operation parsed) {
     operation = parsed;
   }
@@ -149,6 +161,34 @@ public final class S3Exchange {
   /// Returns the authorization of the request, which precedes every handler.
   public RequestAccess access() {
     return Objects.requireNonNull(access);
+  }
+
+  /// Sets the check that [#requireStillAuthorized] runs.
+  public void onAuthorizationExpired(Supplier<Future<?>> check) {
+    reauthorization = check;
+  }
+
+  /// Authorizes a slow request again. A client could otherwise hold back the end of its body, and
+  /// use it long after its rights were revoked.
+  Future<?> requireStillAuthorized() {
+    return env.nanos() - startNanos < AUTHORIZATION_LIFETIME.toNanos()
+        ? Future.succeededFuture()
+        : reauthorization.get();
+  }
+
+  /// Throws CANCELLED if the client has left. Can be called from any thread.
+  public void requireConnected() {
+    if (disconnected) {
+      throw KintsugiException.of(FailureCode.CANCELLED, "The client disconnected");
+    }
+  }
+
+  /// Runs work on the compute pool, unless the client leaves while it is queued.
+  public <T> Future<T> compute(Callable<T> work) {
+    return env.compute(() -> {
+      requireConnected();
+      return work.call();
+    });
   }
 
   public Instant now() {
@@ -279,7 +319,7 @@ public final class S3Exchange {
   public void fail(Throwable cause) {
     var translated = S3GatewayException.from(cause);
     var error = access == null ? translated : access.concealMissingKey(translated);
-    logServerError(error, cause);
+    errorLog.record(client, request.method().name(), operation, error, cause);
     if (responseStarted && !disconnected && !response().ended()) {
       lateErrorStatus = error.code().status();
     }
@@ -292,28 +332,6 @@ public final class S3Exchange {
     } else if (!response().ended()) {
       abort();
     }
-  }
-
-  /// Logs 5xx errors only.
-  private void logServerError(S3GatewayException error, Throwable cause) {
-    int status = error.code().status();
-    if (status < MIN_SERVER_ERROR_STATUS) {
-      return;
-    }
-    boolean fromGateway = cause instanceof S3GatewayException;
-    var failure = KintsugiException.from(cause);
-    boolean unexpected = error.code() == S3ErrorCode.INTERNAL_ERROR;
-    var event = unexpected ? LOG.atError().setCause(cause) : LOG.atWarn();
-    event
-        .addKeyValue("client", client.addressText())
-        .addKeyValue("bucket", operation == null ? null : operation.bucket())
-        .addKeyValue("object", operation == null ? null : operation.key())
-        .addKeyValue("code", fromGateway ? error.code().wireName() : failure.code())
-        .log(
-            "S3 request failed method={} status={} error={}",
-            request.method(),
-            status,
-            fromGateway ? error.text() : failure.text());
   }
 
   private void finishKeepAlive(XmlWriter document) {

@@ -2,8 +2,6 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -13,13 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
-import javax.xml.parsers.DocumentBuilderFactory;
-import javax.xml.parsers.ParserConfigurationException;
 import org.jspecify.annotations.Nullable;
-import org.w3c.dom.Element;
-import org.w3c.dom.Text;
-import org.xml.sax.SAXException;
-import org.xml.sax.helpers.DefaultHandler;
 
 /// Converts between S3 lifecycle configurations and retention rules.
 ///
@@ -35,12 +27,15 @@ public final class LifecycleXml {
   private static final String SMALLER = "ObjectSizeLessThan";
   private static final String KEEP = "NewerNoncurrentVersions";
 
+  /// Fits 1,000 rules with ten tags each.
+  private static final int MAX_ELEMENTS = 50_000;
+
   private LifecycleXml() {}
 
   public static List<RetentionRule> parse(byte[] document) {
     var rules = new ArrayList<RetentionRule>();
-    for (var element : children(parseRoot(document))) {
-      if (!element.getLocalName().equals("Rule")) {
+    for (var element : children(XmlElement.parse(document, ROOT, MAX_ELEMENTS))) {
+      if (!element.name().equals("Rule")) {
         throw unsupported(element);
       }
       rules.add(parseRule(element, "rule-" + (rules.size() + 1)));
@@ -116,23 +111,7 @@ public final class LifecycleXml {
     return millis == null ? null : Math.ceilDiv(millis, DAY_MILLIS);
   }
 
-  private static Element parseRoot(byte[] document) {
-    try {
-      var factory = DocumentBuilderFactory.newDefaultNSInstance();
-      factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
-      var builder = factory.newDocumentBuilder();
-      builder.setErrorHandler(new DefaultHandler());
-      var root = builder.parse(new ByteArrayInputStream(document)).getDocumentElement();
-      if (!root.getLocalName().equals(ROOT)) {
-        throw malformed("The root element must be " + ROOT + ".");
-      }
-      return root;
-    } catch (ParserConfigurationException | SAXException | IOException _) {
-      throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
-    }
-  }
-
-  private static RetentionRule parseRule(Element element, String defaultId) {
+  private static RetentionRule parseRule(XmlElement element, String defaultId) {
     var rule = fields(element, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
     var expiration = fields(rule.get("Expiration"), "Days", "Date", MARKER);
     var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);
@@ -162,7 +141,7 @@ public final class LifecycleXml {
   }
 
   /// Returns the elements that select objects, all of which must match.
-  private static List<Element> findConditions(Map<String, Element> rule) {
+  private static List<XmlElement> findConditions(Map<String, XmlElement> rule) {
     var prefix = rule.get("Prefix");
     var filter = rule.get("Filter");
     if (prefix != null && filter == null) {
@@ -178,25 +157,25 @@ public final class LifecycleXml {
     var and = single(conditions, "And");
     conditions = and == null ? conditions : children(and);
     for (var condition : conditions) {
-      if (!List.of("Prefix", "Tag", LARGER, SMALLER).contains(condition.getLocalName())) {
+      if (!List.of("Prefix", "Tag", LARGER, SMALLER).contains(condition.name())) {
         throw unsupported(condition);
       }
     }
     return conditions;
   }
 
-  private static @Nullable Element single(List<Element> elements, String name) {
-    var found = elements.stream().filter(element -> element.getLocalName().equals(name)).toList();
+  private static @Nullable XmlElement single(List<XmlElement> elements, String name) {
+    var found = elements.stream().filter(element -> element.name().equals(name)).toList();
     if (found.size() > 1) {
       throw malformed(name + " must not be repeated.");
     }
     return found.isEmpty() ? null : found.getFirst();
   }
 
-  private static Map<String, String> parseTags(List<Element> conditions) {
+  private static Map<String, String> parseTags(List<XmlElement> conditions) {
     var tags = new HashMap<String, String>();
     for (var condition : conditions) {
-      if (condition.getLocalName().equals("Tag")) {
+      if (condition.name().equals("Tag")) {
         var tag = fields(condition, "Key", "Value");
         if (!tag.containsKey("Key")) {
           throw malformed("A Tag needs a Key.");
@@ -210,19 +189,19 @@ public final class LifecycleXml {
     return tags;
   }
 
-  private static @Nullable Long parseSize(@Nullable Element element) {
+  private static @Nullable Long parseSize(@Nullable XmlElement element) {
     if (element == null) {
       return null;
     }
     var text = text(element).strip();
     if (!text.matches("[0-9]{1,18}")) {
       throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, element.getLocalName() + " must be a number of bytes.");
+          S3ErrorCode.INVALID_ARGUMENT, element.name() + " must be a number of bytes.");
     }
     return Long.parseLong(text);
   }
 
-  private static @Nullable Instant parseDate(@Nullable Element element) {
+  private static @Nullable Instant parseDate(@Nullable XmlElement element) {
     if (element == null) {
       return null;
     }
@@ -241,14 +220,14 @@ public final class LifecycleXml {
     return value.strip().equals(yes);
   }
 
-  private static @Nullable Long parseDays(@Nullable Element element) {
+  private static @Nullable Long parseDays(@Nullable XmlElement element) {
     return element == null ? null : parsePositive(element) * DAY_MILLIS;
   }
 
-  private static int parsePositive(Element element) {
+  private static int parsePositive(XmlElement element) {
     var text = text(element).strip();
     if (!text.matches("[1-9][0-9]{0,8}")) {
-      var name = element.getLocalName();
+      var name = element.name();
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT,
           name + " must be a positive integer.",
@@ -258,45 +237,40 @@ public final class LifecycleXml {
     return Integer.parseInt(text);
   }
 
-  private static String text(@Nullable Element element) {
+  private static String text(@Nullable XmlElement element) {
     if (element == null) {
       return "";
     }
-    if (element.getElementsByTagName("*").getLength() > 0) {
-      throw malformed(element.getLocalName() + " must contain only text.");
+    if (!element.children().isEmpty()) {
+      throw malformed(element.name() + " must contain only text.");
     }
-    return element.getTextContent();
+    return element.text();
   }
 
-  private static Map<String, Element> fields(@Nullable Element parent, String... supported) {
-    var fields = new HashMap<String, Element>();
-    for (var child : parent == null ? List.<Element>of() : children(parent)) {
-      if (!List.of(supported).contains(child.getLocalName())) {
+  private static Map<String, XmlElement> fields(@Nullable XmlElement parent, String... supported) {
+    var fields = new HashMap<String, XmlElement>();
+    for (var child : parent == null ? List.<XmlElement>of() : children(parent)) {
+      if (!List.of(supported).contains(child.name())) {
         throw unsupported(child);
       }
-      if (fields.put(child.getLocalName(), child) != null) {
-        throw malformed(child.getLocalName() + " must not be repeated.");
+      if (fields.put(child.name(), child) != null) {
+        throw malformed(child.name() + " must not be repeated.");
       }
     }
     return fields;
   }
 
-  private static List<Element> children(Element parent) {
-    var elements = new ArrayList<Element>();
-    for (var node = parent.getFirstChild(); node != null; node = node.getNextSibling()) {
-      if (node instanceof Element element) {
-        elements.add(element);
-      } else if (node instanceof Text text && !text.getData().isBlank()) {
-        throw malformed(parent.getLocalName() + " must not contain text.");
-      }
+  private static List<XmlElement> children(XmlElement parent) {
+    if (!parent.text().isBlank()) {
+      throw malformed(parent.name() + " must not contain text.");
     }
-    return elements;
+    return parent.children();
   }
 
-  private static S3GatewayException unsupported(Element element) {
+  private static S3GatewayException unsupported(XmlElement element) {
     return S3GatewayException.of(
         S3ErrorCode.NOT_IMPLEMENTED,
-        "The lifecycle element " + element.getLocalName() + " is not implemented.");
+        "The lifecycle element " + element.name() + " is not implemented.");
   }
 
   private static S3GatewayException malformed(String message) {

@@ -2,7 +2,6 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.Pure;
-import java.math.BigInteger;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -11,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 public final class RangeHeader {
   private static final Pattern SYNTAX = Pattern.compile("bytes=\\s*(\\d*)-(\\d*)\\s*");
 
-  private static final BigInteger MAX_OFFSET = BigInteger.ONE.shiftLeft(62);
+  private static final long MAX_OFFSET = 1L << 62;
 
   private RangeHeader() {}
 
@@ -36,7 +35,11 @@ public final class RangeHeader {
 
   /// Clamps the value, because clients send numbers as large as 2^63 - 1 to mean "up to the end".
   private static long parseOffset(String digits) {
-    return new BigInteger(digits).min(MAX_OFFSET).longValue();
+    try {
+      return Math.min(Long.parseLong(digits), MAX_OFFSET);
+    } catch (NumberFormatException _) {
+      return MAX_OFFSET;
+    }
   }
 
   /// Parses `x-amz-copy-source-range`, which requires both bounds.

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record S3RequestHead(
     String method, String path, List<Param> params, Map<String, String> headers) {
+  private static final int MAX_PARAMS = 512;
+
   public record Param(String name, String value) {}
 
   public S3RequestHead {
@@ -55,6 +57,10 @@ public record S3RequestHead(
     var params = new ArrayList<Param>();
     for (var pair : query.split("&", -1)) {
       if (!pair.isEmpty()) {
+        if (params.size() == MAX_PARAMS) {
+          throw S3GatewayException.of(
+              S3ErrorCode.INVALID_URI, "The query has more than " + MAX_PARAMS + " parameters.");
+        }
         int equals = pair.indexOf('=');
         var name = equals < 0 ? pair : pair.substring(0, equals);
         var value = equals < 0 ? "" : pair.substring(equals + 1);

@@ -1,6 +1,7 @@
 package io.kintsugi.s3.protocol;
 
-import java.io.ByteArrayInputStream;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param text the character data directly inside the element, not stripped
 public record XmlElement(
     String name, Map<String, String> attributes, String text, List<XmlElement> children) {
-  private static final int MAX_DEPTH = 8;
+  private static final int DEFAULT_MAX_ELEMENTS = 5_000;
 
   public XmlElement {
     attributes = Map.copyOf(attributes);
@@ -25,15 +26,26 @@ public record XmlElement(
 
   /// Parses a document whose root element must have the given name.
   public static XmlElement parse(byte[] document, String rootName) {
+    return parse(document, rootName, DEFAULT_MAX_ELEMENTS);
+  }
+
+  static XmlElement parse(byte[] document, String rootName, int maxElements) {
+    return parse(document, rootName, maxElements, BoundedXmlReader.MAX_EVENT_BYTES);
+  }
+
+  /// Parses a document that the gateway has written. It may predate the limits of requests.
+  public static XmlElement parseStored(String document, String rootName) {
+    return parse(document.getBytes(UTF_8), rootName, Integer.MAX_VALUE, Integer.MAX_VALUE);
+  }
+
+  private static XmlElement parse(
+      byte[] document, String rootName, int maxElements, int maxEventBytes) {
     XmlElement root = null;
     try {
-      var reader =
-          XmlRequestParser.FACTORY.createXMLStreamReader(new ByteArrayInputStream(document));
+      var reader = new BoundedXmlReader(document, maxElements, maxEventBytes);
       while (reader.hasNext()) {
-        switch (reader.next()) {
-          case XMLStreamReader.START_ELEMENT -> root = read(reader, 1);
-          case XMLStreamReader.DTD -> throw malformed("A DTD is not allowed.");
-          default -> {}
+        if (reader.next() == XMLStreamReader.START_ELEMENT) {
+          root = read(reader);
         }
       }
       reader.close();
@@ -47,10 +59,7 @@ public record XmlElement(
     return root;
   }
 
-  private static XmlElement read(XMLStreamReader reader, int depth) throws XMLStreamException {
-    if (depth > MAX_DEPTH) {
-      throw malformed("The document is nested too deeply.");
-    }
+  private static XmlElement read(XMLStreamReader reader) throws XMLStreamException {
     var name = reader.getLocalName();
     var attributes = new HashMap<String, String>();
     for (int i = 0; i < reader.getAttributeCount(); i++) {
@@ -60,7 +69,7 @@ public record XmlElement(
     var children = new ArrayList<XmlElement>();
     for (int event = reader.next(); event != XMLStreamReader.END_ELEMENT; event = reader.next()) {
       switch (event) {
-        case XMLStreamReader.START_ELEMENT -> children.add(read(reader, depth + 1));
+        case XMLStreamReader.START_ELEMENT -> children.add(read(reader));
         case XMLStreamReader.CHARACTERS, XMLStreamReader.CDATA -> text.append(reader.getText());
         default -> {}
       }

@@ -4,25 +4,24 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.StoredHeaders;
-import java.io.ByteArrayInputStream;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.MissingResourceException;
-import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 import org.jspecify.annotations.Nullable;
 
-/// Parses the XML bodies of S3 requests. Callers limit their size. DTDs and external entities are
-/// rejected.
+/// Parses the XML bodies of S3 requests. Callers limit their size.
 public final class XmlRequestParser {
   private static final int MAX_KEYS = 1000;
   private static final int MAX_PARTS = 10_000;
-  private static final int MAX_DEPTH = 8;
-  static final XMLInputFactory FACTORY = createFactory();
+  private static final int MAX_SETTINGS_ELEMENTS = 1_000;
+
+  /// An entry, its fields and one element for each checksum algorithm.
+  private static final int MAX_ELEMENTS_PER_ENTRY = 16;
 
   /// The body of DeleteObjects.
   ///
@@ -41,20 +40,12 @@ public final class XmlRequestParser {
 
   private XmlRequestParser() {}
 
-  private static XMLInputFactory createFactory() {
-    var factory = XMLInputFactory.newDefaultFactory();
-    factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
-    factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
-    factory.setProperty(XMLInputFactory.IS_COALESCING, true);
-    return factory;
-  }
-
   /// Returns the requested bucket region, or null if none is specified.
   public static @Nullable String parseLocation(byte[] document) {
     if (document.length == 0) {
       return null;
     }
-    var root = new RootElement("CreateBucketConfiguration", document);
+    var root = new RootElement("CreateBucketConfiguration", document, MAX_SETTINGS_ELEMENTS);
     for (var element : List.of("Location", "Bucket")) {
       if (root.children(element).stream().anyMatch(leaves -> !leaves.isEmpty())) {
         throw S3GatewayException.of(
@@ -68,7 +59,7 @@ public final class XmlRequestParser {
 
   /// Returns the requested versioning status, `Enabled` or `Suspended`.
   public static String parseVersioning(byte[] document) {
-    var root = new RootElement("VersioningConfiguration", document);
+    var root = new RootElement("VersioningConfiguration", document, MAX_SETTINGS_ELEMENTS);
     var mfaDelete = root.values.get("MfaDelete");
     if (mfaDelete != null && !mfaDelete.strip().equals("Disabled")) {
       throw mfaDeleteUnsupported();
@@ -88,7 +79,7 @@ public final class XmlRequestParser {
   }
 
   public static DeleteRequest parseDelete(byte[] document) {
-    var root = new RootElement("Delete", document);
+    var root = new RootElement("Delete", document, MAX_KEYS * MAX_ELEMENTS_PER_ENTRY);
     var keys = new ArrayList<CatalogContract.DeleteKey>();
     for (var object : root.children("Object")) {
       var key = object.get("Key");
@@ -111,7 +102,8 @@ public final class XmlRequestParser {
   }
 
   public static List<CatalogMultipartContract.PartRef> parseCompletedParts(byte[] document) {
-    var root = new RootElement("CompleteMultipartUpload", document);
+    var root =
+        new RootElement("CompleteMultipartUpload", document, MAX_PARTS * MAX_ELEMENTS_PER_ENTRY);
     var parts = new ArrayList<CatalogMultipartContract.PartRef>();
     for (var part : root.children("Part")) {
       var etag = part.get("ETag");
@@ -173,9 +165,9 @@ public final class XmlRequestParser {
     private final Map<String, String> values = new HashMap<>();
     private final List<Child> children = new ArrayList<>();
 
-    RootElement(String root, byte[] document) {
+    RootElement(String root, byte[] document, int maxElements) {
       try {
-        var reader = FACTORY.createXMLStreamReader(new ByteArrayInputStream(document));
+        var reader = new BoundedXmlReader(document, maxElements, BoundedXmlReader.MAX_EVENT_BYTES);
         read(root, reader);
         reader.close();
       } catch (XMLStreamException | MissingResourceException e) {
@@ -192,7 +184,9 @@ public final class XmlRequestParser {
         switch (reader.next()) {
           case XMLStreamReader.START_ELEMENT -> {
             path.push(reader.getLocalName());
-            check(root, path);
+            if (!path.getLast().equals(root) || leaves.size() >= MAX_ELEMENTS_PER_ENTRY) {
+              throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
+            }
             text.setLength(0);
           }
           case XMLStreamReader.CHARACTERS, XMLStreamReader.CDATA -> text.append(reader.getText());
@@ -207,15 +201,8 @@ public final class XmlRequestParser {
             }
             text.setLength(0);
           }
-          case XMLStreamReader.DTD -> throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
           default -> {}
         }
-      }
-    }
-
-    private static void check(String root, ArrayDeque<String> path) {
-      if (path.size() > MAX_DEPTH || !path.peekLast().equals(root)) {
-        throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
       }
     }
 

@@ -6,6 +6,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.CatalogFixture;
+import io.kintsugi.catalog.QueryPlanProbe;
 import io.kintsugi.catalog.VersionModel;
 import io.kintsugi.catalog.VersionModel.ModelVersion;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -14,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
 import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.core.FailureCode;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -212,5 +214,29 @@ class VersionListQueryIT {
     } while (key != null);
     assertThat(versions).isEqualTo(50_001);
     catalog.sql("DELETE FROM version WHERE noncurrent AND seq < 0");
+  }
+
+  @Test
+  void objectListingDoesNotReadDeleteMarkers() throws SQLException {
+    catalog.createBucket("deleted");
+    catalog.put(session, "deleted", "z");
+    catalog.sql(
+        "INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker)"
+            + " SELECT bucket_id, 'k' || i, gen_random_uuid(), 0, '', now(), true"
+            + " FROM bucket, generate_series(1, 5000) i WHERE name = 'deleted'");
+    var plans = new QueryPlanProbe(catalog);
+    var types = "text, text, text, bigint";
+    var page = "'deleted', '', '', 1001";
+
+    assertThat(plans.rowsTouched(ObjectListQuery.LIST_FLAT, types, page)).isLessThan(100);
+    assertThat(
+            plans.rowsTouched(
+                ObjectListQuery.LIST_DELIMITED,
+                types + ", text, text, text",
+                page + ", '', '/', '0'"))
+        .isLessThan(100);
+    catalog.sql(
+        "DELETE FROM object WHERE marker"
+            + " AND bucket_id = (SELECT bucket_id FROM bucket WHERE name = 'deleted')");
   }
 }

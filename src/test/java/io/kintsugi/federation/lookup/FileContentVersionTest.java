@@ -3,6 +3,7 @@ package io.kintsugi.federation.lookup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;

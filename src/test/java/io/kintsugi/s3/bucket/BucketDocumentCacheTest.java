@@ -116,7 +116,7 @@ class BucketDocumentCacheTest {
   @Test
   void pendingLookupsOfMadeUpNamesDoNotEvictABucket() {
     // The entry fits only while nothing else is in the cache.
-    stored = policy("x".repeat(4 * 1024 * 1024 - 600));
+    stored = policy("x".repeat(512 * 1024 - 70));
     var cached = get();
     stored = Promise.<StoredBucketDocuments>promise().future();
 
@@ -128,6 +128,12 @@ class BucketDocumentCacheTest {
     });
 
     assertThat(client.create(() -> cache.get("bucket")).result()).isSameAs(cached);
+  }
+
+  @Test
+  void policyIsWeighedByItsCompiledSize() {
+    stored = policy("x".repeat(512 * 1024));
+    assertThat(get()).isNotSameAs(get());
   }
 
   @Test

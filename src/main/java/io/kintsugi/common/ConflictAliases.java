@@ -1,4 +1,4 @@
-package io.kintsugi.federation.lookup;
+package io.kintsugi.common;
 
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -16,8 +16,10 @@ public final class ConflictAliases {
 
   private ConflictAliases() {}
 
+  /// Returns the alias of the replica on an origin.
+  ///
   /// @param taken tests whether a file or another alias already uses a key
-  static String aliasFor(String key, String originId, Predicate<String> taken) {
+  public static String aliasFor(String key, String originId, Predicate<String> taken) {
     var alias = key;
     do {
       alias += FROM + originId + END;
@@ -42,7 +44,7 @@ public final class ConflictAliases {
 
   /// Returns the keys up to a listing position whose aliases may sort after it. The alias suffix
   /// starts with a space, so only prefixes followed by a space or a lower character qualify.
-  static List<String> keysWithAliasesAfter(String position) {
+  public static List<String> keysWithAliasesAfter(String position) {
     var keys = new ArrayList<String>();
     keys.add(position);
     for (int i = position.length() - 1; i > 0 && keys.size() < MAX_CANDIDATES; i--) {
