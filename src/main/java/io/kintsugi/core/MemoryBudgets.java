@@ -63,6 +63,17 @@ public record MemoryBudgets(long heapBytes) {
         + treeMetadataBytes();
   }
 
+  /// The names of one remote directory. Not a budget but a limit, which a listing reaches only
+  /// briefly before it fails.
+  public long maxListingBytes() {
+    return heapBytes / 32;
+  }
+
+  /// The part that one S3 upload buffers, which grows with the object's size. Also a limit.
+  public long maxUploadPartBytes() {
+    return Math.clamp(heapBytes / 16, 16 * MIB, 1024 * MIB);
+  }
+
   /// The leased buffers of each off-heap pool.
   public long offHeapPoolBytes() {
     return Math.min(heapBytes / 8, 512 * MIB);

@@ -21,6 +21,9 @@ public final class DirectoryWalker {
   /// Bounds memory: deeper levels discard their page on descent and list it again on return.
   private static final int MAX_BUFFERED_LEVELS = 16;
 
+  /// Ends a cycle of directories, which a server can present. Linux has the same limit in bytes.
+  private static final int MAX_PATH_CHARS = 4096;
+
   /// A visited entry.
   ///
   /// @param cursor its path, usable for resuming the walk after it
@@ -199,6 +202,10 @@ public final class DirectoryWalker {
   private boolean fetchPage(Level level) throws DriverException {
     while (level.page.isEmpty() && level.nextCursor != null) {
       try {
+        if (level.prefix.length() > MAX_PATH_CHARS) {
+          throw new DriverException(
+              new DriverError.InvalidName(level.directory(), "the path is too long"));
+        }
         var page = pages.list(level.directory(), level.nextCursor, pageEntries);
         level.page.addAll(page.entries());
         level.nextCursor = page.next();

@@ -1,5 +1,7 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.core.UntrustedText;
+
 /// The backend-independent reason why a [StorageDriver] operation failed.
 public sealed interface DriverError {
   /// The file or one of its parent directories does not exist.
@@ -44,27 +46,31 @@ public sealed interface DriverError {
   /// Returns the path of the failed operation; empty if the error concerns the whole backend.
   String name();
 
-  /// Returns a human-readable message.
+  /// Returns a human-readable message on one line.
   default String describe() {
+    return UntrustedText.printable(format());
+  }
+
+  private String format() {
     return switch (this) {
       case NotFound(var name) -> "not found: " + name;
       case AlreadyExists(var name) -> "already exists: " + name;
       case CaseConflict(var name, var other) ->
           "name conflict: " + name + " collides with " + other + " on a case-insensitive backend";
-      case InvalidName(var name, var message) -> "invalid name: " + prefix(name) + message;
+      case InvalidName(var name, var message) -> "invalid name: " + detail(name, message);
       case NoSpace(var name) -> "no space left: " + name;
       case ReadOnly(var name) -> "read-only: " + name;
       case AccessDenied(var name) -> "permission denied: " + name;
       case TooManyOpenFiles(var name) -> "too many open files: " + name;
       case Timeout(var name) -> "timed out: " + name;
-      case Disconnected(var name, var message) -> "not connected: " + prefix(name) + message;
+      case Disconnected(var name, var message) -> "not connected: " + detail(name, message);
       case Throttled(var name) -> "throttled: " + name;
-      case Misconfigured(var name, var message) -> "misconfigured: " + prefix(name) + message;
-      case Io(var name, var message) -> "I/O error: " + prefix(name) + message;
+      case Misconfigured(var name, var message) -> "misconfigured: " + detail(name, message);
+      case Io(var name, var message) -> "I/O error: " + detail(name, message);
     };
   }
 
-  private static String prefix(String name) {
-    return name.isEmpty() ? "" : name + ": ";
+  private static String detail(String name, String message) {
+    return (name.isEmpty() ? "" : name + ": ") + UntrustedText.sanitize(message);
   }
 }

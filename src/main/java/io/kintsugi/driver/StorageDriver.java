@@ -69,6 +69,7 @@ public interface StorageDriver extends AutoCloseable {
   /// A sorted range of a directory that is held in memory, so that its pages need no further scan.
   /// Thread-safe.
   interface Listing {
+    /// Returns the number of entries, or more if their names are unusually long.
     int size();
 
     /// Returns the key after which the directory continues, or null if the range reaches its end.
@@ -130,8 +131,14 @@ public interface StorageDriver extends AutoCloseable {
   /// Durably creates the root and any missing parents.
   void createRoot() throws DriverException;
 
-  /// Returns the names of a directory's direct children in no particular order.
+  /// Returns the names of a directory's direct children in no particular order. A remote driver
+  /// fails with [DriverError.Io] if they would take too much memory.
   List<String> list(String directory) throws DriverException;
+
+  /// Like [#list(String)], but only the matching names count towards the memory limit.
+  default List<String> list(String directory, Predicate<String> filter) throws DriverException {
+    return list(directory).stream().filter(filter).toList();
+  }
 
   /// Returns an entry's metadata without following symbolic links. Fails with
   /// [DriverError.NotFound] if it does not exist.

@@ -5,6 +5,7 @@ import io.kintsugi.driver.StorageDriver.Kind;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +66,12 @@ public record TempFileCleanup(
   private @Nullable String randomSubdirectory(String parentPrefix, RandomGenerator random)
       throws DriverException {
     try {
-      var names = driver.list(toDirectory(parentPrefix));
+      // Keeps fewer and fewer of the later names of a huge directory.
+      var seen = new AtomicInteger();
+      var names =
+          driver.list(
+              toDirectory(parentPrefix),
+              _ -> seen.incrementAndGet() <= BATCH_SIZE || random.nextInt(seen.get()) < BATCH_SIZE);
       for (int i = 0; i < MAX_SAMPLES && !names.isEmpty(); i++) {
         var path = parentPrefix + names.get(random.nextInt(names.size()));
         if (!excluded.contains(path) && driver.stat(path).kind() == Kind.DIRECTORY) {
@@ -147,10 +153,8 @@ public record TempFileCleanup(
 
     private void sweepDirectory(String prefix) throws DriverException {
       try {
-        for (var name : driver.list(toDirectory(prefix))) {
-          if (TempFileNames.isTemporary(name)) {
-            sweepFile(prefix + name);
-          }
+        for (var name : driver.list(toDirectory(prefix), TempFileNames::isTemporary)) {
+          sweepFile(prefix + name);
         }
       } catch (DriverException e) {
         if (prefix.isEmpty() || !isSkippable(e.error())) {

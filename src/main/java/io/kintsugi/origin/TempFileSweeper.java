@@ -115,7 +115,7 @@ public final class TempFileSweeper {
   /// @param knownWritten if false, sweeps only if a reserved directory shows earlier writes
   private SweepResult removeTempFiles(boolean knownWritten, SplittableRandom random)
       throws DriverException {
-    if (!knownWritten && origin.driver().list("").stream().noneMatch(UserFilePaths::isReserved)) {
+    if (!knownWritten && origin.driver().list("", UserFilePaths::isReserved).isEmpty()) {
       return new SweepResult(0, 0, true);
     }
     return new TempFileCleanup(

@@ -15,6 +15,7 @@ import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -35,7 +36,12 @@ class S3GatewayDriverIT extends DriverConformance {
     vertx = Vertx.vertx();
     node = RunningNode.start(data);
     var client = new S3HttpClient(vertx, settings(""), Clock.systemUTC());
-    var created = FakeS3.await(client.send(S3ClientRequest.of(HttpMethod.PUT, "")));
+    var created =
+        FakeS3.await(
+            client.send(
+                S3ClientRequest.of(HttpMethod.PUT, ""),
+                S3HttpClient.MAX_RESPONSE_BYTES,
+                Duration.ofSeconds(30)));
     assertThat(created.status()).isEqualTo(200);
     client.close();
   }

@@ -24,11 +24,20 @@ import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.federation.lookup.FileLocator;
+import io.kintsugi.federation.lookup.FileMetadataLoader;
+import io.kintsugi.federation.maintenance.BackgroundFileHasher;
+import io.kintsugi.federation.maintenance.CorruptReplicaRegistry;
+import io.kintsugi.federation.maintenance.ReplicaVerifier;
+import io.kintsugi.federation.registry.FileOriginStateCache;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -36,7 +45,9 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -45,7 +56,9 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -225,6 +238,46 @@ class FederationVerticleTest {
     assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "the disk is gone"));
     b.failure = null;
     assertThat(list("", null, null, 10).complete()).isTrue();
+  }
+
+  @Test
+  void listingGivesUpOnSourceThatNeverFillsThePage() {
+    var origin = addOrigin("a");
+    IntStream.range(0, 100).forEach(i -> origin.put("same-" + i, "1"));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+    var tree = Objects.requireNonNull(files.trees.get("b-1"));
+    var env = withMinutePerRequest(caller.env());
+    var origins = new FileOriginStateCache(env);
+    var corruptReplicas = new CorruptReplicaRegistry(env);
+    var locator =
+        new FileLocator(
+            env,
+            origins,
+            new FileMetadataLoader(env, corruptReplicas),
+            new BackgroundFileHasher(
+                new ReplicaVerifier(env, corruptReplicas), FileRateLimit.fixed(0)),
+            new TreeRegistry(env, origins));
+    var request = new ListEntries("b-1", "", "-", null, 1);
+    assertFails(
+        FailureCode.UNAVAILABLE,
+        () ->
+            caller.runOnContext(
+                () -> origins.start().compose(_ -> locator.newLister(tree, request).listPage())),
+        "do not fill the page");
+    assertThat(files.listings).hasSizeLessThan(5);
+  }
+
+  /// Returns an environment whose clock advances by a minute whenever it is read.
+  private static RuntimeEnvironment withMinutePerRequest(RuntimeEnvironment env) {
+    var nanos = new AtomicLong();
+    return (RuntimeEnvironment)
+        Proxy.newProxyInstance(
+            env.getClass().getClassLoader(),
+            new Class<?>[] {RuntimeEnvironment.class},
+            (_, method, arguments) ->
+                method.getName().equals("nanos")
+                    ? nanos.addAndGet(Duration.ofMinutes(1).toNanos())
+                    : method.invoke(env, arguments));
   }
 
   @Test

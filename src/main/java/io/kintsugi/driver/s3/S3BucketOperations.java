@@ -2,6 +2,7 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.BlockingFutures;
@@ -33,7 +34,7 @@ final class S3BucketOperations {
   static final String DIRECTORY_MARKER = ".kintsugi";
 
   static final int NOT_IMPLEMENTED = 501;
-  private static final int MAX_KEY_BYTES = 1024;
+  static final int MAX_KEY_BYTES = 1024;
 
   /// The lowest throughput assumed for server-side copies and multipart completion.
   private static final long SERVER_BYTES_PER_SECOND = 10_000_000;
@@ -153,6 +154,33 @@ final class S3BucketOperations {
     }
   }
 
+  /// Fails if a response says that its body starts elsewhere than at `position`.
+  static void requireRangeStart(String name, S3ClientResponse response, long position)
+      throws DriverException {
+    var range = response.header("content-range");
+    if (response.status() == 206
+        && !range.isEmpty()
+        && !range.startsWith("bytes " + position + "-")) {
+      throw new DriverException(
+          new DriverError.Io(name, "the server returned another range than requested"));
+    }
+  }
+
+  /// Sends a request for a page of objects or uploads.
+  S3ClientResponse sendListRequest(String name, S3ClientRequest request) throws DriverException {
+    return send(name, request, S3HttpClient.MAX_LISTING_BYTES, settings.timeout());
+  }
+
+  /// Returns the size of a part that must be buffered. It follows from the size of the object,
+  /// which another origin may have reported.
+  static int requireBufferable(String name, long partBytes) throws DriverException {
+    if (partBytes > MemoryBudgets.PROCESS.maxUploadPartBytes()) {
+      throw new DriverException(
+          new DriverError.Io(name, "the object's parts are too large for this node's heap"));
+    }
+    return (int) partBytes;
+  }
+
   S3ClientResponse execute(String name, S3ClientRequest request) throws DriverException {
     return requireSuccess(name, send(name, request));
   }
@@ -174,7 +202,8 @@ final class S3BucketOperations {
   /// Requires a successful response with an ETag. One without it comes from an intermediary, such
   /// as a firewall that serves a block page with status 200.
   S3ClientResponse requireStored(String name, S3ClientResponse response) throws DriverException {
-    if (requireSuccess(name, response).etag().isEmpty()) {
+    var etag = requireSuccess(name, response).etag();
+    if (etag.isEmpty() || etag.length() > S3ResponseParser.MAX_ID_CHARS) {
       throw unexpectedResponse(name);
     }
     return response;
@@ -253,7 +282,13 @@ final class S3BucketOperations {
             .withQuery("list-type", "2")
             .withQuery("encoding-type", "url")
             .withQuery(params);
-    return parse(directory, execute(directory, request), S3ResponseParser::parseListing);
+    var response = requireSuccess(directory, sendListRequest(directory, request));
+    var listing = parse(directory, response, S3ResponseParser::parseListing);
+    if (listing.token() != null && listing.token().equals(params.get("continuation-token"))) {
+      throw new DriverException(
+          new DriverError.Io(directory, "the server repeats its continuation token"));
+    }
+    return listing;
   }
 
   S3ResponseParser.UploadListing parseUploads(String name, S3ClientResponse response)

@@ -10,12 +10,17 @@ import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.kintsugi.driver.s3.client.S3ResponseParser.ObjectSummary;
 import io.kintsugi.driver.support.ListingPageBuilder;
+import io.kintsugi.driver.support.OperationBudget;
+import io.kintsugi.driver.support.PathValidator;
+import io.kintsugi.driver.support.RemoteValues;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Builds one page of a directory listing from ListObjectsV2 responses, compensating for servers
@@ -31,7 +36,8 @@ final class S3DirectoryLister {
   private final String directoryKey;
   private final String after;
   private final int limit;
-  private final List<Entry> entries = new ArrayList<>();
+  private final OperationBudget budget;
+  private final NavigableMap<String, Entry> entries = new TreeMap<>(Utf8Order.COMPARATOR);
 
   /// Used to drop a common prefix that the next response repeats.
   private final Set<String> lastResponseKeys = new HashSet<>();
@@ -39,7 +45,8 @@ final class S3DirectoryLister {
   /// Includes hidden keys.
   private boolean sawAnyKey;
 
-  S3DirectoryLister(S3BucketOperations bucket, String directory, String after, int limit)
+  S3DirectoryLister(
+      S3BucketOperations bucket, String directory, String after, int limit, OperationBudget budget)
       throws DriverException {
     if (limit < 1) {
       throw new IllegalArgumentException("Page limit must be positive: " + limit);
@@ -48,6 +55,7 @@ final class S3DirectoryLister {
     this.directory = directory;
     this.after = after;
     this.limit = limit;
+    this.budget = budget;
     directoryKey = bucket.directoryKey(directory);
   }
 
@@ -62,12 +70,11 @@ final class S3DirectoryLister {
       token = listing.token();
     } while (token != null && entries.size() <= limit);
     requireDirectoryExists();
-    if (!entries.stream().allMatch(entry -> hasPortableOrder(entry.name()))) {
+    if (!entries.keySet().stream().allMatch(S3DirectoryLister::hasPortableOrder)) {
       return pageFromFullListing();
     }
-    return entries.size() > limit
-        ? new Page(entries.subList(0, limit), entries.get(limit - 1).key())
-        : new Page(entries, null);
+    var page = entries.values().stream().limit(limit).toList();
+    return new Page(page, entries.size() > limit ? page.getLast().key() : null);
   }
 
   private void requireDirectoryExists() throws DriverException {
@@ -91,7 +98,7 @@ final class S3DirectoryLister {
       entries.clear();
       var listing = fetch(token, "", MAX_KEYS);
       add(listing);
-      entries.forEach(entry -> builder.add(entry, entry.name()));
+      entries.values().forEach(entry -> builder.add(entry, entry.name()));
       token = listing.token();
     } while (token != null);
     requireDirectoryExists();
@@ -113,8 +120,9 @@ final class S3DirectoryLister {
   }
 
   /// Merges objects and common prefixes into sorted order and drops repeated entries.
-  private void add(S3ResponseParser.Listing listing) {
-    sawAnyKey |= !listing.items().isEmpty() || !listing.prefixes().isEmpty();
+  private void add(S3ResponseParser.Listing listing) throws DriverException {
+    int keys = listing.items().size() + listing.prefixes().size();
+    sawAnyKey |= keys > 0;
     var page = new ArrayList<Entry>();
     var previousKeys = Set.copyOf(lastResponseKeys);
     lastResponseKeys.clear();
@@ -122,27 +130,36 @@ final class S3DirectoryLister {
     listing.prefixes().forEach(prefix -> add(page, prefix));
     page.removeIf(entry -> previousKeys.contains(entry.key()));
     page.forEach(entry -> lastResponseKeys.add(entry.key()));
-    page.sort((a, b) -> Utf8Order.compare(a.key(), b.key()));
-    entries.addAll(page);
+    int before = entries.size();
+    page.forEach(entry -> entries.putIfAbsent(entry.key(), entry));
+    // A full listing passes the keys before the cursor without keeping them.
+    budget.recordResponse(entries.size() > before || keys >= MAX_KEYS);
   }
 
   private void add(List<Entry> page, ObjectSummary item) {
     var name = relativize(item.key());
     boolean hidden =
         name.equals(S3BucketOperations.DIRECTORY_MARKER) || TempFileNames.isTemporary(name);
-    // Other tools use keys that end in a slash as directory markers.
-    if (!hidden && !name.isEmpty() && !name.contains("/")) {
+    if (!hidden && isAddressable(name)) {
       var tag = item.etag().isEmpty() ? null : item.etag();
-      addIfAfterCursor(page, new Entry(name, Kind.FILE, item.sizeBytes(), item.modified(), tag));
+      addIfAfterCursor(
+          page, RemoteValues.entry(name, Kind.FILE, item.sizeBytes(), item.modified(), tag));
     }
   }
 
   private void add(List<Entry> page, String prefix) {
     var name = relativize(prefix);
-    if (name.length() > 1 && name.endsWith("/")) {
-      var segment = name.substring(0, name.length() - 1);
+    var segment = name.endsWith("/") ? name.substring(0, name.length() - 1) : "";
+    if (isAddressable(segment)) {
       addIfAfterCursor(page, new Entry(segment, Kind.DIRECTORY, 0, Instant.EPOCH, null));
     }
+  }
+
+  /// Excludes keys such as `a/../b`, and the keys ending in a slash that other tools use as
+  /// directory markers.
+  private boolean isAddressable(String name) {
+    return PathValidator.isSegment(name)
+        && directoryKey.length() + name.length() <= S3BucketOperations.MAX_KEY_BYTES;
   }
 
   private void addIfAfterCursor(List<Entry> page, Entry entry) {

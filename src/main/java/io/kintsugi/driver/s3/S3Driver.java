@@ -11,14 +11,16 @@ import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ClientResponse;
 import io.kintsugi.driver.s3.client.S3DriverSettings;
 import io.kintsugi.driver.s3.client.S3HttpClient;
+import io.kintsugi.driver.support.NameCollector;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;
+import io.kintsugi.driver.support.RemoteValues;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpMethod;
 import java.nio.ByteBuffer;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -60,7 +62,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public Identity identity() throws DriverException {
-    return new Identity(directories.identity());
+    return RemoteValues.identity(directories.identity());
   }
 
   @Override
@@ -81,18 +83,27 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    var names = new ArrayList<String>();
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
+    var budget = new OperationBudget(directory);
+    var collector = new NameCollector(budget, filter);
     for (@Nullable String after = ""; after != null; ) {
-      var page = list(directory, after, MAX_KEYS);
-      page.entries().forEach(entry -> names.add(entry.name()));
+      var page = new S3DirectoryLister(bucket, directory, after, MAX_KEYS, budget).listPage();
+      for (var entry : page.entries()) {
+        collector.add(entry.name());
+      }
       after = page.next();
     }
-    return names;
+    return collector.names();
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return new S3DirectoryLister(bucket, directory, after, limit).listPage();
+    return new S3DirectoryLister(bucket, directory, after, limit, new OperationBudget(directory))
+        .listPage();
   }
 
   @Override
@@ -109,11 +120,11 @@ public final class S3Driver implements StorageDriver {
     return new Entry(PathValidator.fileName(name), Kind.DIRECTORY, 0, Instant.EPOCH, null);
   }
 
-  private static Entry toEntry(String name, S3ClientResponse response) {
-    return new Entry(
+  private static Entry toEntry(String name, S3ClientResponse response) throws DriverException {
+    return RemoteValues.entry(
         PathValidator.fileName(name),
         Kind.FILE,
-        response.contentLength(),
+        requireSize(name, response),
         response.lastModified(),
         response.etag().isEmpty() ? null : response.etag());
   }
@@ -214,11 +225,15 @@ public final class S3Driver implements StorageDriver {
   @Override
   public ReadHandle openRead(String name) throws DriverException {
     var response = bucket.requireSuccess(name, bucket.head(name));
-    long size = response.contentLength();
-    if (size < 0) {
+    return new S3ObjectReader(
+        bucket, name, bucket.key(name), requireSize(name, response), response.etag());
+  }
+
+  private static long requireSize(String name, S3ClientResponse response) throws DriverException {
+    if (response.contentLength() < 0) {
       throw new DriverException(new DriverError.Io(name, "the response has no Content-Length"));
     }
-    return new S3ObjectReader(bucket, name, bucket.key(name), size, response.etag());
+    return RemoteValues.requireSize(name, response.contentLength());
   }
 
   @Override
@@ -244,6 +259,7 @@ public final class S3Driver implements StorageDriver {
         S3ClientRequest.of(HttpMethod.GET, bucket.key(name))
             .withHeader("range", "bytes=0-" + (Math.max(1, maxBytes) - 1));
     var response = bucket.sendRangeRequest(name, request, maxBytes);
+    S3BucketOperations.requireRangeStart(name, response, 0);
     return response.status() == RANGE_NOT_SATISFIABLE
         ? new byte[0]
         : bucket.requireSuccess(name, response).body().getBytes();
@@ -317,7 +333,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void close() {
-    usage.close();
+
     bucket.client().close();
   }
 }

@@ -29,6 +29,7 @@ final class S3MultipartUpload {
   private final String sourcePath;
   private final String sourceEtag;
   private final long sizeBytes;
+  private final int partBytes;
   private final List<String> partEtags = new ArrayList<>();
   private Map<String, String> metadata = Map.of();
   private @Nullable String uploadId;
@@ -38,6 +39,11 @@ final class S3MultipartUpload {
     this.bucket = bucket;
     this.name = name;
     this.sizeBytes = sizeBytes;
+    long minPartBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_UPLOADED_PARTS);
+    partBytes =
+        Math.max(
+            S3BucketOperations.requireBufferable(name, minPartBytes),
+            bucket.settings().partBytes());
     key = bucket.key(name);
     sourceEtag = bucket.requireSuccess(base, bucket.head(base)).etag();
     sourcePath = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(base), true);
@@ -49,8 +55,7 @@ final class S3MultipartUpload {
 
   /// Returns the size of an uploaded part.
   int partBytes() {
-    long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_UPLOADED_PARTS);
-    return Math.toIntExact(Math.max(minBytes, bucket.settings().partBytes()));
+    return partBytes;
   }
 
   private S3ClientRequest nextPartRequest() throws DriverException {

@@ -22,6 +22,9 @@ final class S3ObjectMover {
 
   void move(String from, String to, S3ClientResponse source) throws DriverException {
     long size = source.contentLength();
+    if (size > S3ObjectWriter.MAX_PARTS * PART_BYTES) {
+      throw new DriverException(new DriverError.Io(from, "the object is too large to copy"));
+    }
     if (size <= PART_BYTES) {
       bucket.requireSuccess(to, bucket.sendLongRunning(to, copyRequest(from, to, source), size));
     } else {

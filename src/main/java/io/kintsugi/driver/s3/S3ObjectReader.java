@@ -127,7 +127,7 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
     }
     long end = Math.min(sizeBytes, position + bytes);
     try {
-      var opening = bucket.client().open(rangeRequest(position, end));
+      var opening = bucket.client().open(rangeRequest(position, end), bytes);
       try {
         var opened = BlockingFutures.await(opening, bucket.settings().timeout().plusSeconds(1));
         var download = opened.download();
@@ -192,6 +192,7 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
   private void validateResponse(S3ClientResponse response, long position) throws DriverException {
     boolean fullObject = response.status() == 200 && position == 0;
     if (response.status() == 206 || fullObject) {
+      S3BucketOperations.requireRangeStart(name, response, position);
       if (!etag.isEmpty() && !S3MultipartUpload.isSameEtag(etag, response.etag())) {
         throw new DriverException(
             new DriverError.Io(name, "the response's ETag does not match the opened object"));

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// Large bodies of known length are streamed. Others are buffered one part at a time.
 final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private static final int STREAMING_THRESHOLD_BYTES = 1 << 20;
-  private static final int MAX_PARTS = 10_000;
+  static final int MAX_PARTS = 10_000;
 
   private static final String SHA256_HEADER = "x-amz-checksum-sha256";
 
@@ -81,12 +81,14 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   }
 
   /// Returns the bytes per request: the whole object for a single PUT, otherwise one part.
-  private long choosePartBytes(S3DriverSettings settings) {
+  private long choosePartBytes(S3DriverSettings settings) throws DriverException {
     if (isSinglePut(settings)) {
       return sizeBytes;
     }
     long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_PARTS);
-    return Math.max(minBytes, streamed ? settings.multipartBytes() : settings.partBytes());
+    return streamed
+        ? Math.max(minBytes, settings.multipartBytes())
+        : Math.max(S3BucketOperations.requireBufferable(name, minBytes), settings.partBytes());
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.kintsugi.driver.s3;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ResponseParser;
+import io.kintsugi.driver.support.OperationBudget;
 import io.vertx.core.http.HttpMethod;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -17,6 +18,9 @@ final class S3StaleUploadCleaner {
   private static final Logger LOG = LoggerFactory.getLogger(S3StaleUploadCleaner.class);
   private static final int MAX_PAGES = 1000;
 
+  /// Any further uploads are left to the next sweep.
+  private static final int MAX_ABORTS = 1000;
+
   private final S3BucketOperations bucket;
 
   S3StaleUploadCleaner(S3BucketOperations bucket) {
@@ -27,16 +31,19 @@ final class S3StaleUploadCleaner {
   /// cutoff. Returns the total.
   int abortStale(Instant before, Predicate<String> isOwned) throws DriverException {
     int retried = bucket.retryPendingAborts();
+    var budget = new OperationBudget("");
     var stale = new ArrayList<S3ResponseParser.PendingUpload>();
     S3ResponseParser.@Nullable UploadListing page = null;
     for (int i = 0; i < MAX_PAGES && (page == null || page.isTruncated()); i++) {
-      var response = bucket.send("", listRequest(page));
+      var response = bucket.sendListRequest("", listRequest(page));
+      budget.recordResponse(true);
       if (response.status() == 501 || response.status() == 405) {
         return retried;
       }
       page = bucket.parseUploads("", bucket.requireSuccess("", response));
       page.uploads().stream()
           .filter(upload -> isStale(upload, before, isOwned))
+          .limit(MAX_ABORTS - stale.size())
           .forEach(stale::add);
     }
     return retried + abort(stale);
@@ -59,18 +66,21 @@ final class S3StaleUploadCleaner {
       S3ResponseParser.PendingUpload upload, Instant before, Predicate<String> isOwned) {
     var prefix = bucket.settings().prefix();
     return upload.key().startsWith(prefix)
+        && upload.uploadId().length() <= S3ResponseParser.MAX_ID_CHARS
         && isOwned.test(upload.key().substring(prefix.length()))
         && upload.initiated().isAfter(Instant.EPOCH)
         && upload.initiated().isBefore(before);
   }
 
   private int abort(List<S3ResponseParser.PendingUpload> stale) throws DriverException {
+    var budget = new OperationBudget("");
     for (var upload : stale) {
       var name = upload.key().substring(bucket.settings().prefix().length());
       var request =
           S3ClientRequest.of(HttpMethod.DELETE, upload.key())
               .withQuery("uploadId", upload.uploadId());
       bucket.delete(name, request);
+      budget.recordResponse(true);
       LOG.debug("Aborted stale multipart upload name={} initiated={}", name, upload.initiated());
     }
     return stale.size();

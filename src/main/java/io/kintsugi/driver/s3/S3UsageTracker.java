@@ -2,15 +2,12 @@ package io.kintsugi.driver.s3;
 
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Space;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
-import io.vertx.core.Future;
-import io.vertx.core.http.HttpMethod;
-import java.io.IOException;
+import io.kintsugi.driver.support.OperationBudget;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,6 +16,7 @@ import org.slf4j.LoggerFactory;
 final class S3UsageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(S3UsageTracker.class);
   private static final Duration RECOUNT_INTERVAL = Duration.ofHours(1);
+  private static final Duration MAX_RECOUNT_DURATION = Duration.ofDays(1);
 
   private final S3BucketOperations bucket;
   private final AtomicBoolean counting = new AtomicBoolean();
@@ -26,7 +24,6 @@ final class S3UsageTracker {
   private volatile long countedBytes;
   private volatile long countedNanos;
   private volatile boolean counted;
-  private volatile boolean closed;
 
   S3UsageTracker(S3BucketOperations bucket) {
     this.bucket = bucket;
@@ -39,64 +36,51 @@ final class S3UsageTracker {
       return Space.UNKNOWN;
     }
     boolean due = !counted || System.nanoTime() - countedNanos > RECOUNT_INTERVAL.toNanos();
-    if (due && !closed && counting.compareAndSet(false, true)) {
+    if (due && counting.compareAndSet(false, true)) {
       startRecount();
     }
     return new Space(quota, Math.max(0, quota - countedBytes - writtenBytes.get()), -1);
   }
 
+  /// The listing has its own thread: it can take hours, and parsing would block an event loop.
   private void startRecount() {
     long before = writtenBytes.get();
-    sumObjectSizes(null, 0)
-        .onSuccess(bytes -> {
-          countedBytes = bytes;
-          writtenBytes.addAndGet(-before);
-          countedNanos = System.nanoTime();
-          counted = true;
-        })
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to measure bucket usage bucket={}", bucket.settings().bucket(), cause))
-        .onComplete(_ -> counting.set(false));
+    Thread.ofPlatform().daemon().name("s3-usage").start(() -> recount(before));
   }
 
-  private Future<Long> sumObjectSizes(@Nullable String token, long bytes) {
-    if (closed) {
-      return Future.failedFuture("the driver is closed");
+  private void recount(long writtenBeforeBytes) {
+    try {
+      countedBytes = sumObjectSizes();
+      writtenBytes.addAndGet(-writtenBeforeBytes);
+      countedNanos = System.nanoTime();
+      counted = true;
+    } catch (DriverException e) {
+      LOG.debug("Failed to measure bucket usage bucket={}", bucket.settings().bucket(), e);
+    } finally {
+      counting.set(false);
     }
-    var request =
-        S3ClientRequest.of(HttpMethod.GET, "")
-            .withQuery("list-type", "2")
-            .withQuery("encoding-type", "url")
-            .withQuery("prefix", bucket.settings().prefix());
-    return bucket
-        .client()
-        .send(token == null ? request : request.withQuery("continuation-token", token))
-        .compose(response -> {
-          if (!response.isSuccess()) {
-            return Future.failedFuture("the server returned HTTP " + response.status());
-          }
-          try {
-            var listing = S3ResponseParser.parseListing(response.body());
-            long sum =
-                bytes
-                    + listing.items().stream()
-                        .mapToLong(S3ResponseParser.ObjectSummary::sizeBytes)
-                        .sum();
-            return listing.token() == null
-                ? Future.succeededFuture(sum)
-                : sumObjectSizes(listing.token(), sum);
-          } catch (IOException e) {
-            return Future.failedFuture(e);
-          }
-        });
+  }
+
+  /// Stops at the quota, beyond which the sum makes no difference.
+  private long sumObjectSizes() throws DriverException {
+    long quota = bucket.settings().quotaBytes();
+    var budget = new OperationBudget("", MAX_RECOUNT_DURATION, System::nanoTime);
+    var params = new HashMap<>(Map.of("prefix", bucket.settings().prefix()));
+    long bytes = 0;
+    while (true) {
+      var listing = bucket.list("", params);
+      budget.recordResponse(!listing.items().isEmpty());
+      for (var item : listing.items()) {
+        bytes += Math.clamp(item.sizeBytes(), 0, quota - bytes);
+      }
+      if (listing.token() == null || bytes == quota) {
+        return bytes;
+      }
+      params.put("continuation-token", listing.token());
+    }
   }
 
   void recordWrite(long bytes) {
     writtenBytes.addAndGet(bytes);
-  }
-
-  void close() {
-    closed = true;
   }
 }

@@ -27,6 +27,8 @@ record SftpConnection(
     if (!(sftp instanceof TimeoutSftpClientFactory.Client raw)) {
       throw new IOException("the SFTP client does not support raw requests");
     }
+    int chunkBytes = chunkBytes(ifSupported(sftp.getExtension(OpenSSHLimitsExtension.class)));
+    raw.setChunkBytes(chunkBytes);
     return new SftpConnection(
         session,
         sftp,
@@ -34,7 +36,7 @@ record SftpConnection(
         ifSupported(sftp.getExtension(OpenSSHPosixRenameExtension.class)),
         ifSupported(sftp.getExtension(OpenSSHFsyncExtension.class)),
         ifSupported(sftp.getExtension(OpenSSHStatPathExtension.class)),
-        chunkBytes(ifSupported(sftp.getExtension(OpenSSHLimitsExtension.class))));
+        chunkBytes);
   }
 
   private static int chunkBytes(@Nullable OpenSSHLimitsExtension limits) throws IOException {

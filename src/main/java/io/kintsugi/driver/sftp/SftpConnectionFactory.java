@@ -1,5 +1,6 @@
 package io.kintsugi.driver.sftp;
 
+import io.kintsugi.core.UntrustedText;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.support.ConnectionPool;
@@ -23,11 +24,14 @@ import org.apache.sshd.client.keyverifier.KnownHostsServerKeyVerifier;
 import org.apache.sshd.client.keyverifier.RejectAllServerKeyVerifier;
 import org.apache.sshd.client.keyverifier.ServerKeyVerifier;
 import org.apache.sshd.client.session.ClientSession;
+import org.apache.sshd.client.session.ClientSessionImpl;
+import org.apache.sshd.client.session.SessionFactory;
 import org.apache.sshd.common.NamedFactory;
 import org.apache.sshd.common.NamedResource;
 import org.apache.sshd.common.cipher.BuiltinCiphers;
 import org.apache.sshd.common.cipher.Cipher;
 import org.apache.sshd.common.config.keys.FilePasswordProvider;
+import org.apache.sshd.common.io.IoSession;
 import org.apache.sshd.common.keyprovider.KeyIdentityProvider;
 import org.apache.sshd.common.util.security.SecurityUtils;
 import org.apache.sshd.core.CoreModuleProperties;
@@ -71,8 +75,17 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     client.setUserAuthFactories(authMethods());
     client.setCipherFactories(List.<NamedFactory<Cipher>>copyOf(CIPHERS));
     client.setServerKeyVerifier(hostKeyVerifier(settings.knownHosts()));
+    // The server has no reason to open a channel.
+    client.setChannelFactories(List.of());
+    client.setSessionFactory(
+        new SessionFactory(client) {
+          @Override
+          protected ClientSessionImpl doCreateSession(IoSession socket) throws Exception {
+            return new BoundedClientSession(getClient(), socket);
+          }
+        });
     var timeout = settings.pool().timeout();
-    sftpClientFactory = new TimeoutSftpClientFactory(timeout);
+    sftpClientFactory = new TimeoutSftpClientFactory(timeout, settings.password());
     CoreModuleProperties.NIO_WORKERS.set(client, NETWORK_THREADS);
     CoreModuleProperties.HEARTBEAT_INTERVAL.set(client, HEARTBEAT);
     CoreModuleProperties.HEARTBEAT_NO_REPLY_MAX.set(client, MAX_MISSED_HEARTBEATS);
@@ -137,9 +150,16 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
           new DriverError.Disconnected("", cause.getClass().getSimpleName()), cause);
     }
     var reason = SftpErrorMapper.describeMisconfiguration(e, settings);
-    return reason == null
-        ? SftpErrorMapper.toException("", e)
-        : new DriverException(new DriverError.Misconfigured("", reason), e);
+    var error =
+        reason == null
+            ? SftpErrorMapper.classify("", e)
+            : new DriverError.Misconfigured("", reason);
+    // The cause is dropped: it can quote the server, which has seen the password.
+    return new DriverException(
+        error instanceof DriverError.Disconnected(var name, var message)
+            ? new DriverError.Disconnected(
+                name, UntrustedText.sanitize(message, settings.password()))
+            : error);
   }
 
   private static void closeSession(@Nullable ClientSession session) {

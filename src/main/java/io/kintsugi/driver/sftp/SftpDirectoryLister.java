@@ -6,20 +6,20 @@ import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.support.ListingPageBuilder;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;
+import io.kintsugi.driver.support.RemoteValues;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.function.Consumer;
 import org.apache.sshd.sftp.client.SftpClient;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
-import org.apache.sshd.sftp.client.SftpClient.DirEntry;
 import org.jspecify.annotations.Nullable;
 
 /// SFTP directory and metadata operations. Paths are server paths, not relative to the origin root.
 final class SftpDirectoryLister {
 
-  /// Marks a name that is not valid UTF-8. Such a file cannot be addressed and is listed as
+  /// Marks a name that is invalid, or not UTF-8. Such a file cannot be addressed and is listed as
   /// unreadable.
   private static final char REPLACEMENT_CHAR = '\uFFFD';
 
@@ -81,39 +81,53 @@ final class SftpDirectoryLister {
     }
   }
 
-  static void forEachEntry(SftpClient client, String path, Consumer<DirEntry> consumer)
-      throws IOException {
+  interface EntryConsumer {
+    void accept(Entry entry) throws DriverException;
+  }
+
+  /// Passes on only what an [Entry] holds, since the server can attach much more to a name.
+  static void forEachEntry(
+      SftpClient client, String path, OperationBudget budget, EntryConsumer consumer)
+      throws IOException, DriverException {
     try (var handle = client.openDir(path)) {
-      var entries = client.readDir(handle);
-      while (entries != null) {
+      for (var entries = client.readDir(handle);
+          entries != null;
+          entries = client.readDir(handle)) {
+        boolean progress = false;
         for (var entry : entries) {
           if (!entry.getFilename().equals(".") && !entry.getFilename().equals("..")) {
-            consumer.accept(entry);
+            consumer.accept(
+                toEntry(RemoteValues.fileName(entry.getFilename()), entry.getAttributes()));
+            progress = true;
           }
         }
-        entries = client.readDir(handle);
+        budget.recordResponse(progress);
       }
     }
   }
 
-  static Page listPage(SftpClient client, String path, String after, int limit)
+  static Page listPage(
+      SftpClient client, String path, OperationBudget budget, String after, int limit)
       throws IOException, DriverException {
     var listing =
-        new ListingPageBuilder<DirEntry>(
-            after, limit, entry -> entry.getAttributes().isDirectory());
-    forEachEntry(client, path, entry -> listing.add(entry, entry.getFilename()));
-    return listing.build(entry -> toEntry(entry.getFilename(), entry.getAttributes()));
+        new ListingPageBuilder<Entry>(after, limit, entry -> entry.kind() == Kind.DIRECTORY);
+    forEachEntry(client, path, budget, entry -> listing.add(entry, entry.name()));
+    return listing.build(entry -> entry);
   }
 
-  static Entry toEntry(String name, Attributes attributes) {
+  /// Returns the result of a lookup, for which an impossible size is an error.
+  static Entry toStatEntry(String name, Attributes attributes) throws DriverException {
+    if (attributes.isRegularFile()) {
+      RemoteValues.requireSize(name, attributes.getSize());
+    }
+    return toEntry(PathValidator.fileName(name), attributes);
+  }
+
+  private static Entry toEntry(String name, Attributes attributes) {
     var kind = name.indexOf(REPLACEMENT_CHAR) >= 0 ? Kind.UNREADABLE : kind(attributes);
     var time = attributes.getModifyTime();
-    return new Entry(
-        name,
-        kind,
-        kind == Kind.FILE ? attributes.getSize() : 0,
-        time == null ? Instant.EPOCH : time.toInstant(),
-        null);
+    return RemoteValues.entry(
+        name, kind, attributes.getSize(), time == null ? Instant.EPOCH : time.toInstant(), null);
   }
 
   private static Kind kind(Attributes attributes) {

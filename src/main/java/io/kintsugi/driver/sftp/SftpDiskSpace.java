@@ -1,6 +1,7 @@
 package io.kintsugi.driver.sftp;
 
 import io.kintsugi.driver.StorageDriver.Space;
+import io.kintsugi.driver.support.RemoteValues;
 import java.io.IOException;
 import org.apache.sshd.sftp.client.extensions.openssh.OpenSSHStatExtensionInfo;
 import org.jspecify.annotations.Nullable;
@@ -20,10 +21,15 @@ record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo stats) {
   Space space() {
     return stats == null
         ? Space.UNKNOWN
-        : new Space(
-            stats.f_blocks * stats.f_frsize,
-            stats.f_bavail * stats.f_frsize,
+        : RemoteValues.space(
+            toBytes(stats.f_blocks, stats),
+            toBytes(stats.f_bavail, stats),
             stats.f_files > 0 ? stats.f_favail : -1);
+  }
+
+  /// Saturates instead of overflowing.
+  private static long toBytes(long blocks, OpenSSHStatExtensionInfo stats) {
+    return (long) ((double) blocks * stats.f_frsize);
   }
 
   boolean isReadOnly() {
@@ -34,7 +40,7 @@ record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo stats) {
   boolean isFull() {
     return stats != null
         && ((stats.f_files > 0 && stats.f_favail == 0)
-            || stats.f_bavail * stats.f_frsize < MIN_FREE_BYTES);
+            || toBytes(stats.f_bavail, stats) < MIN_FREE_BYTES);
   }
 
   /// Returns an empty string if unknown.

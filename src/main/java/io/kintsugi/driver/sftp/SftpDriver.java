@@ -7,8 +7,11 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.driver.support.AtomicFileWriter;
 import io.kintsugi.driver.support.ConnectionPool;
+import io.kintsugi.driver.support.NameCollector;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.RemoteValues;
 import io.kintsugi.driver.support.SequentialFileWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 import org.apache.sshd.sftp.client.SftpClient.OpenMode;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +62,7 @@ public final class SftpDriver implements StorageDriver {
 
   private <T> T callMapped(String name, SftpConnection connection, Operation<T> operation)
       throws DriverException {
-    PathValidator.validate(name);
+    validate(name);
     try {
       return operation.call(connection);
     } catch (IOException e) {
@@ -67,6 +71,16 @@ public final class SftpDriver implements StorageDriver {
     } catch (IllegalStateException e) {
       // Apache SSHD throws this while the client is closing.
       throw new DriverException(new DriverError.Disconnected(name, "closed"), e);
+    } catch (RuntimeException e) {
+      throw SftpErrorMapper.toException(name, SftpErrorMapper.malformed(e));
+    }
+  }
+
+  /// A server on Windows also takes a backslash for a separator.
+  private static void validate(String name) throws DriverException {
+    PathValidator.validate(name);
+    if (("/" + name + "/").replace('\\', '/').contains("/../")) {
+      throw new DriverException(new DriverError.InvalidName(name, "could lead out of the root"));
     }
   }
 
@@ -83,7 +97,7 @@ public final class SftpDriver implements StorageDriver {
           if (!connection.sftp().stat(path("")).isDirectory()) {
             throw new DriverException(new DriverError.Io("", "not a directory"));
           }
-          return new Identity(
+          return RemoteValues.identity(
               settings.host()
                   + ":"
                   + settings.port()
@@ -109,13 +123,19 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
     return callIdempotent(
         directory,
         connection -> {
-          var names = new ArrayList<String>();
+          var budget = new OperationBudget(directory);
+          var collector = new NameCollector(budget, filter);
           SftpDirectoryLister.forEachEntry(
-              connection.sftp(), path(directory), entry -> names.add(entry.getFilename()));
-          return names;
+              connection.sftp(), path(directory), budget, entry -> collector.add(entry.name()));
+          return collector.names();
         });
   }
 
@@ -124,10 +144,11 @@ public final class SftpDriver implements StorageDriver {
     return callIdempotent(
         name,
         connection ->
-            name.isEmpty()
-                ? SftpDirectoryLister.toEntry("", connection.sftp().stat(path("")))
-                : SftpDirectoryLister.toEntry(
-                    PathValidator.fileName(name), connection.sftp().lstat(path(name))));
+            SftpDirectoryLister.toStatEntry(
+                name,
+                name.isEmpty()
+                    ? connection.sftp().stat(path(""))
+                    : connection.sftp().lstat(path(name))));
   }
 
   @Override
@@ -146,7 +167,8 @@ public final class SftpDriver implements StorageDriver {
     return callIdempotent(
         directory,
         connection ->
-            SftpDirectoryLister.listPage(connection.sftp(), path(directory), after, limit));
+            SftpDirectoryLister.listPage(
+                connection.sftp(), path(directory), new OperationBudget(directory), after, limit));
   }
 
   @Override
@@ -311,7 +333,8 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return callIdempotent(name, connection -> connection.sftp().stat(path(name)).getSize());
+    return RemoteValues.requireSize(
+        name, callIdempotent(name, connection -> connection.sftp().stat(path(name)).getSize()));
   }
 
   @Override
@@ -371,7 +394,7 @@ public final class SftpDriver implements StorageDriver {
   /// Uses the standard SFTP rename, which never overwrites.
   @Override
   public void move(String from, String to) throws DriverException {
-    PathValidator.validate(to);
+    validate(to);
     callOnce(
         from,
         connection -> {

@@ -20,6 +20,11 @@ final class SftpErrorMapper {
     return new DriverException(classify(name, cause), cause);
   }
 
+  /// Wraps the unchecked exception with which Apache SSHD rejects a response.
+  static IOException malformed(RuntimeException cause) {
+    return new IOException("malformed SFTP response", cause);
+  }
+
   static DriverError classify(String name, IOException cause) {
     if (cause instanceof SftpException e) {
       return fromStatus(name, e.getStatus(), String.valueOf(e.getMessage()));

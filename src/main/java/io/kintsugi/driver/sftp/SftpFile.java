@@ -6,6 +6,7 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.ReadAheadBuffer;
 import io.kintsugi.driver.support.RemoteFile;
+import io.kintsugi.driver.support.RemoteValues;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.FileTime;
@@ -62,6 +63,8 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
       action.call();
     } catch (IOException e) {
       throw mapFailure(e);
+    } catch (RuntimeException e) {
+      throw mapFailure(SftpErrorMapper.malformed(e));
     }
   }
 
@@ -146,16 +149,18 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
   @Override
   public long sizeBytes() throws DriverException {
     try {
-      return lease.connection().sftp().stat(handle).getSize();
+      return RemoteValues.requireSize(name, lease.connection().sftp().stat(handle).getSize());
     } catch (IOException e) {
       throw mapFailure(e);
+    } catch (RuntimeException e) {
+      throw mapFailure(SftpErrorMapper.malformed(e));
     }
   }
 
   StorageDriver.ReadHandle newReader(Semaphore readAheadPermits) {
     var window =
         new ReadAheadBuffer.Window(chunkBytes(), SftpRequestPipeline.WINDOW_BYTES / chunkBytes());
-    return new ReadAheadBuffer<>(this, window, readAheadPermits);
+    return new ReadAheadBuffer<>(name, this, window, readAheadPermits);
   }
 
   @Override

@@ -5,10 +5,9 @@ import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import org.apache.sshd.common.util.buffer.Buffer;
+import org.apache.sshd.common.util.buffer.BufferException;
 import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
-import org.apache.sshd.sftp.client.RawSftpClient;
 import org.apache.sshd.sftp.common.SftpConstants;
-import org.apache.sshd.sftp.common.SftpException;
 
 /// Sends SFTP reads and writes for one file without waiting for earlier responses, to hide network
 /// latency.
@@ -28,12 +27,15 @@ final class SftpRequestPipeline {
   /// Space for the SSH and SFTP headers.
   private static final int HEADER_RESERVE_BYTES = 32;
 
-  private final RawSftpClient client;
+  /// The length, type, request id and a status or data length.
+  private static final int MIN_RESPONSE_BYTES = 13;
+
+  private final TimeoutSftpClientFactory.Client client;
   private final byte[] handle;
   private final Duration timeout;
 
   /// @param timeout applies to each response
-  SftpRequestPipeline(RawSftpClient client, byte[] handle, Duration timeout) {
+  SftpRequestPipeline(TimeoutSftpClientFactory.Client client, byte[] handle, Duration timeout) {
     this.client = client;
     this.handle = handle.clone();
     this.timeout = timeout;
@@ -121,6 +123,9 @@ final class SftpRequestPipeline {
     if (response == null) {
       throw new SocketTimeoutException("SFTP request timed out");
     }
+    if (response.available() < MIN_RESPONSE_BYTES) {
+      throw new IOException("malformed SFTP response");
+    }
     response.getInt();
     return response;
   }
@@ -132,7 +137,11 @@ final class SftpRequestPipeline {
     return response.getInt();
   }
 
-  private static SftpException statusException(int status, Buffer response) {
-    return new SftpException(status, response.getString());
+  private IOException statusException(int status, Buffer response) {
+    try {
+      return client.statusException(status, response.getString());
+    } catch (BufferException e) {
+      return SftpErrorMapper.malformed(e);
+    }
   }
 }

@@ -6,6 +6,8 @@ import com.hierynomus.mssmb2.SMBApiException;
 import com.hierynomus.smbj.SMBClient;
 import com.hierynomus.smbj.SmbConfig;
 import com.hierynomus.smbj.auth.AuthenticationContext;
+import com.hierynomus.smbj.paths.PathResolver;
+import com.hierynomus.smbj.session.SMB2GuestSigningRequiredException;
 import com.hierynomus.smbj.share.DiskShare;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
@@ -33,16 +35,19 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
   }
 
   /// Creates one client per connection, because an SMBJ client shares a single connection per host.
-  private SMBClient newClient(TimeoutSocketFactory sockets) {
+  private SMBClient newClient(TimeoutSocketFactory sockets, SmbResponseValidator validator) {
     return new SMBClient(
         SmbConfig.builder()
             .withDialects(SMB2Dialect.SMB_3_1_1, SMB2Dialect.SMB_3_0_2, SMB2Dialect.SMB_3_0)
             .withMultiProtocolNegotiate(false)
             .withDfsEnabled(false)
             .withSigningEnabled(true)
+            .withSigningRequired(true)
             .withEncryptData(settings.encrypt())
-            .withSecurityProvider(new SmbSecurityProvider())
-            .withNegotiatedBufferSize()
+            .withSecurityProvider(new SmbSecurityProvider(validator))
+            .withTransportLayerFactory(
+                new ValidatingTransportFactory(validator, sockets::closeSocket))
+            .withBufferSize(SmbResponseValidator.MAX_PAYLOAD_BYTES)
             .withTimeout(settings.pool().timeout().toMillis(), TimeUnit.MILLISECONDS)
             .withSoTimeout(0)
             .withSocketFactory(sockets)
@@ -52,7 +57,8 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
   @Override
   public SmbConnection connect(Deadline deadline) throws DriverException {
     var sockets = new TimeoutSocketFactory(deadline.remaining(), settings.pool().timeout());
-    var client = newClient(sockets);
+    var validator = new SmbResponseValidator();
+    var client = newClient(sockets, validator);
     try {
       var connection = client.connect(settings.host(), settings.port());
       // SMBJ would silently continue without encryption.
@@ -68,12 +74,14 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
                   settings.password().reveal().toCharArray(),
                   settings.domain() == null ? "" : settings.domain()));
       if (session.isGuest() || session.isAnonymous()) {
-        throw new DriverException(
-            new DriverError.Misconfigured(
-                "", "the server granted only guest access; check the user name"));
+        throw new SMB2GuestSigningRequiredException();
       }
+      validator.onAuthenticated(session.getSessionId());
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
-        return new SmbConnection(sockets.socket(), client, connection, share);
+        // The default resolver follows symbolic links, even in a loop or out of the root.
+        var withoutLinks =
+            new DiskShare(share.getSmbPath(), share.getTreeConnect(), PathResolver.LOCAL);
+        return new SmbConnection(sockets.socket(), client, connection, withoutLinks);
       }
       throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
     } catch (IOException | RuntimeException e) {
@@ -87,6 +95,11 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
 
   /// Treats access denied during setup as misconfiguration, since a retry cannot succeed.
   private static DriverException connectFailure(Exception cause) {
+    if (cause instanceof SMB2GuestSigningRequiredException) {
+      return new DriverException(
+          new DriverError.Misconfigured(
+              "", "the server granted only guest access; check the user name"));
+    }
     if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
       return new DriverException(
           new DriverError.Misconfigured("", "the server does not support SMB 3"), cause);
@@ -108,7 +121,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
   private static final class TimeoutSocketFactory extends SocketFactory {
     private final Duration connectTimeout;
     private final Duration writeTimeout;
-    private @Nullable Socket createdSocket;
+    private volatile @Nullable Socket createdSocket;
 
     TimeoutSocketFactory(Duration connectTimeout, Duration writeTimeout) {
       this.connectTimeout = connectTimeout;
@@ -121,8 +134,9 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
 
     /// SMBJ does not close the socket after every failure. Closing it also ends the reader thread.
     void closeSocket() {
-      if (createdSocket != null) {
-        Closeables.closeQuietly(createdSocket);
+      var socket = createdSocket;
+      if (socket != null) {
+        Closeables.closeQuietly(socket);
       }
     }
 

@@ -14,9 +14,10 @@ import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.support.ListingPageBuilder;
+import io.kintsugi.driver.support.OperationBudget;
+import io.kintsugi.driver.support.RemoteValues;
 import java.util.EnumSet;
 import java.util.Set;
-import java.util.function.Consumer;
 
 /// SMB directory and metadata operations. Paths are relative to the share.
 final class SmbDirectoryLister {
@@ -41,16 +42,22 @@ final class SmbDirectoryLister {
     return share.openDirectory(path, access, null, SMB2ShareAccess.ALL, FILE_OPEN, null);
   }
 
+  interface EntryConsumer {
+    void accept(Entry entry) throws DriverException;
+  }
+
   /// @param name the directory's path relative to the origin root
   static void forEachEntry(
-      DiskShare share, String path, String name, Consumer<FileIdBothDirectoryInformation> consumer)
+      DiskShare share, String path, String name, OperationBudget budget, EntryConsumer consumer)
       throws DriverException {
     var access = EnumSet.of(AccessMask.FILE_LIST_DIRECTORY, AccessMask.FILE_READ_ATTRIBUTES);
     try (var directory = open(share, path, access)) {
       SmbEntryLookup.requireExactCase(name, directory.getFileInformation());
       for (var entry : directory) {
-        if (!entry.getFileName().equals(".") && !entry.getFileName().equals("..")) {
-          consumer.accept(entry);
+        boolean child = !entry.getFileName().equals(".") && !entry.getFileName().equals("..");
+        budget.recordResponse(child);
+        if (child) {
+          consumer.accept(toEntry(entry));
         }
       }
     }
@@ -59,38 +66,33 @@ final class SmbDirectoryLister {
   static Page listPage(DiskShare share, String path, String name, String after, int limit)
       throws DriverException {
     var listing =
-        new ListingPageBuilder<FileIdBothDirectoryInformation>(
-            after, limit, entry -> kind(entry.getFileAttributes()) == Kind.DIRECTORY);
-    forEachEntry(share, path, name, entry -> listing.add(entry, entry.getFileName()));
-    return listing.build(SmbDirectoryLister::toEntry);
+        new ListingPageBuilder<Entry>(after, limit, entry -> entry.kind() == Kind.DIRECTORY);
+    forEachEntry(
+        share, path, name, new OperationBudget(name), entry -> listing.add(entry, entry.name()));
+    return listing.build(entry -> entry);
   }
 
   private static Entry toEntry(FileIdBothDirectoryInformation info) {
-    boolean validName = SmbPaths.isValidSegment(info.getFileName());
-    var kind = validName ? kind(info.getFileAttributes()) : Kind.UNREADABLE;
-    return new Entry(
-        info.getFileName(),
-        kind,
-        kind == Kind.FILE ? info.getEndOfFile() : 0,
+    var name = RemoteValues.fileName(info.getFileName());
+    boolean validName = name.equals(info.getFileName()) && SmbPaths.isValidSegment(name);
+    return RemoteValues.entry(
+        name,
+        validName ? kind(info.getFileAttributes()) : Kind.UNREADABLE,
+        info.getEndOfFile(),
         info.getLastWriteTime().toInstant(),
-        kind == Kind.FILE
-            ? tag(info.getFileId(), info.getChangeTime().getWindowsTimeStamp())
-            : null);
+        tag(info.getFileId(), info.getChangeTime().getWindowsTimeStamp()));
   }
 
-  static Entry toEntry(String name, FileAllInformation info) {
+  static Entry toEntry(String name, FileAllInformation info) throws DriverException {
     var times = info.getBasicInformation();
-    var kind = kind(times.getFileAttributes());
-    return new Entry(
+    return RemoteValues.entry(
         name,
-        kind,
-        kind == Kind.FILE ? info.getStandardInformation().getEndOfFile() : 0,
+        kind(times.getFileAttributes()),
+        RemoteValues.requireSize(name, info.getStandardInformation().getEndOfFile()),
         times.getLastWriteTime().toInstant(),
-        kind == Kind.FILE
-            ? tag(
-                info.getInternalInformation().getIndexNumber(),
-                times.getChangeTime().getWindowsTimeStamp())
-            : null);
+        tag(
+            info.getInternalInformation().getIndexNumber(),
+            times.getChangeTime().getWindowsTimeStamp()));
   }
 
   private static Kind kind(long attributes) {

@@ -17,16 +17,19 @@ import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.driver.support.AtomicFileWriter;
 import io.kintsugi.driver.support.BlockingBackoff;
 import io.kintsugi.driver.support.ConnectionPool;
+import io.kintsugi.driver.support.NameCollector;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.RemoteValues;
 import io.kintsugi.driver.support.SequentialFileWriter;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -141,13 +144,19 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
     return callIdempotent(
         directory,
         share -> {
-          var names = new ArrayList<String>();
+          var budget = new OperationBudget(directory);
+          var collector = new NameCollector(budget, filter);
           SmbDirectoryLister.forEachEntry(
-              share, path(directory), directory, entry -> names.add(entry.getFileName()));
-          return names;
+              share, path(directory), directory, budget, entry -> collector.add(entry.name()));
+          return collector.names();
         });
   }
 
@@ -302,7 +311,7 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return lookUp(name).getStandardInformation().getEndOfFile();
+    return RemoteValues.requireSize(name, lookUp(name).getStandardInformation().getEndOfFile());
   }
 
   @Override
@@ -443,7 +452,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           share.getFileInformation(path(""));
           var info = share.getShareInformation();
-          return new Space(info.getTotalSpace(), info.getCallerFreeSpace(), -1);
+          return RemoteValues.space(info.getTotalSpace(), info.getCallerFreeSpace(), -1);
         });
   }
 

@@ -26,6 +26,9 @@ final class SmbErrorMapper {
       if (t instanceof SMBApiException e) {
         return fromStatus(name, e);
       }
+      if (t instanceof ValidatingTransportFactory.InvalidResponseException e) {
+        return new DriverError.Disconnected(name, describe(e));
+      }
       if (t instanceof TimeoutException) {
         return new DriverError.Timeout(name);
       }
@@ -47,6 +50,7 @@ final class SmbErrorMapper {
           STATUS_NOT_FOUND,
           STATUS_DELETE_PENDING,
           STATUS_FILE_DELETED,
+          STATUS_STOPPED_ON_SYMLINK,
           STATUS_NOT_A_DIRECTORY ->
           new DriverError.NotFound(name);
       case STATUS_OBJECT_NAME_COLLISION, STATUS_FILE_IS_A_DIRECTORY ->

@@ -7,16 +7,22 @@ import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.support.Closeables;
 import io.kintsugi.driver.support.ConnectionPool;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.ReadAheadBuffer;
 import io.kintsugi.driver.support.RemoteFile;
+import io.kintsugi.driver.support.RemoteValues;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /// An open SMB file with pipelined reads and writes. Holds a connection lease until closed.
 final class SmbFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Future<SMB2ReadResponse>> {
@@ -39,6 +45,23 @@ final class SmbFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Future<SM
 
   DiskShare share() {
     return lease.connection().share();
+  }
+
+  /// Runs an operation in which SMBJ repeats a request for as long as the server asks it to, and
+  /// closes the connection if that takes too long.
+  <T> T performWithDeadline(Operation<T> operation) throws DriverException {
+    var done = new CompletableFuture<@Nullable Void>();
+    var _ =
+        done.orTimeout(OperationBudget.MAX_DURATION.toNanos(), TimeUnit.NANOSECONDS)
+            .exceptionally(_ -> {
+              Closeables.closeQuietly(lease.connection().socket());
+              return null;
+            });
+    try {
+      return perform(operation);
+    } finally {
+      done.complete(null);
+    }
   }
 
   <T> T perform(Operation<T> operation) throws DriverException {
@@ -103,13 +126,15 @@ final class SmbFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Future<SM
 
   @Override
   public long sizeBytes() throws DriverException {
-    return perform(handle -> handle.getFileInformation().getStandardInformation().getEndOfFile());
+    return RemoteValues.requireSize(
+        name,
+        perform(handle -> handle.getFileInformation().getStandardInformation().getEndOfFile()));
   }
 
   StorageDriver.ReadHandle newReader(Semaphore readAheadPermits) {
     var window =
         new ReadAheadBuffer.Window(pipeline.maxReadBytes(), SmbRequestPipeline.MAX_IN_FLIGHT);
-    return new ReadAheadBuffer<>(this, window, readAheadPermits);
+    return new ReadAheadBuffer<>(name, this, window, readAheadPermits);
   }
 
   @Override

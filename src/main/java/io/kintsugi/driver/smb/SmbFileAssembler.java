@@ -86,7 +86,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
     for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
       long pos = position + copiedBytes;
       long length = Math.min(MAX_COPY_BYTES, lengthBytes - copiedBytes);
-      file.perform(handle -> copy(source, pos, handle, length));
+      file.performWithDeadline(handle -> copy(source, pos, handle, length));
       copiedBytes += length;
       writtenBytes += length;
     }

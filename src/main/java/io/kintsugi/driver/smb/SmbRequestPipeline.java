@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 /// latency.
 final class SmbRequestPipeline {
   /// The payload of one request, which costs four SMB credits.
-  private static final int CHUNK_BYTES = 256 << 10;
+  private static final int CHUNK_BYTES = SmbResponseValidator.MAX_PAYLOAD_BYTES;
 
   /// The maximum number of outstanding requests per file.
   static final int MAX_IN_FLIGHT = 4;

@@ -28,6 +28,11 @@ public final class ListingPageBuilder<T> {
 
   private static final char SLASH = '/';
 
+  /// A page of long names ends early.
+  private static final int MAX_NAME_CHARS = 8 << 20;
+
+  private static final int TYPICAL_NAME_CHARS = 64;
+
   private final class Candidate implements Comparable<Candidate> {
     private final @Nullable T item;
     private final String name;
@@ -71,7 +76,8 @@ public final class ListingPageBuilder<T> {
   /// A max-heap, so that the greatest name is evicted first.
   private final PriorityQueue<Candidate> heap = new PriorityQueue<>(Collections.reverseOrder());
 
-  private boolean truncated;
+  private int nameChars;
+  private @Nullable Candidate smallestEvicted;
 
   /// @param after the key to start after
   public ListingPageBuilder(String after, int limit, Predicate<T> directoryTest) {
@@ -88,16 +94,21 @@ public final class ListingPageBuilder<T> {
     if (TempFileNames.isTemporary(name) || candidate.compareTo(after) <= 0) {
       return;
     }
+    // A name beyond an evicted one would leave a gap in the page.
+    if (smallestEvicted != null && candidate.compareTo(smallestEvicted) >= 0) {
+      return;
+    }
     heap.add(candidate);
-    if (heap.size() > limit) {
-      heap.poll();
-      truncated = true;
+    nameChars += name.length();
+    while (heap.size() > limit || nameChars > MAX_NAME_CHARS) {
+      smallestEvicted = heap.remove();
+      nameChars -= smallestEvicted.name.length();
     }
   }
 
   public Page build(EntryMapper<T> mapper) throws DriverException {
     var sorted = sorted();
-    return toPage(sorted, mapper, truncated ? sorted.getLast().key() : null);
+    return toPage(sorted, mapper, smallestEvicted != null ? sorted.getLast().key() : null);
   }
 
   /// Returns a listing that maps an entry only when its page is requested.
@@ -106,7 +117,8 @@ public final class ListingPageBuilder<T> {
   public Listing toListing(EntryMapper<T> mapper, @Nullable String end) {
     var sorted = sorted();
     heap.clear();
-    return new SortedListing(sorted, mapper, truncated ? sorted.getLast().key() : end);
+    return new SortedListing(
+        sorted, mapper, smallestEvicted != null ? sorted.getLast().key() : end);
   }
 
   private final class SortedListing implements Listing {
@@ -122,7 +134,7 @@ public final class ListingPageBuilder<T> {
 
     @Override
     public int size() {
-      return sorted.size();
+      return Math.max(sorted.size(), nameChars / TYPICAL_NAME_CHARS);
     }
 
     @Override

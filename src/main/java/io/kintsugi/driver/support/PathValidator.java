@@ -13,13 +13,19 @@ public final class PathValidator {
       return;
     }
     for (var segment : name.split("/", -1)) {
-      if (segment.isEmpty()
-          || segment.equals(".")
-          || segment.equals("..")
-          || segment.indexOf('\0') >= 0) {
+      if (!isSegment(segment)) {
         throw new DriverException(new DriverError.Io(name, "not a valid path within the root"));
       }
     }
+  }
+
+  /// Returns whether a name denotes a direct child of its directory.
+  public static boolean isSegment(String name) {
+    return !name.isEmpty()
+        && !name.equals(".")
+        && !name.equals("..")
+        && name.indexOf('/') < 0
+        && name.indexOf('\0') < 0;
   }
 
   /// Returns the parent directory; `""` for a top-level name.

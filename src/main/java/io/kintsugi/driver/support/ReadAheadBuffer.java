@@ -1,5 +1,6 @@
 package io.kintsugi.driver.support;
 
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import java.nio.ByteBuffer;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
   /// The maximum number of prefetching readers per driver. Others request only what they read.
   public static final int MAX_STREAMS = 16;
+
+  /// A shorter part of a read does not count as progress.
+  private static final int MIN_RESPONSE_BYTES = 512;
 
   /// Asynchronous reads of one remote file.
   public interface AsyncSource<Q> extends StorageDriver.Handle {
@@ -39,6 +43,7 @@ public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
 
   private record PendingRead<Q>(Q request, long position, int lengthBytes) {}
 
+  private final String name;
   private final AsyncSource<Q> source;
   private final Window window;
   private final Semaphore permits;
@@ -47,7 +52,8 @@ public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
   private @Nullable RangeHint pendingHint;
 
   /// @param permits limits the prefetching readers across all files of a driver
-  public ReadAheadBuffer(AsyncSource<Q> source, Window window, Semaphore permits) {
+  public ReadAheadBuffer(String name, AsyncSource<Q> source, Window window, Semaphore permits) {
+    this.name = name;
     this.source = source;
     this.window = window;
     this.permits = permits;
@@ -179,10 +185,12 @@ public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
 
     int read(ByteBuffer target) throws DriverException {
       int start = target.position();
+      var budget = new OperationBudget(name);
       while (target.hasRemaining() && readPosition < end) {
         if (!buffered.hasRemaining()) {
           fillWindow();
           buffered = receiveNext();
+          budget.recordResponse(buffered.remaining() >= MIN_RESPONSE_BYTES);
           if (!buffered.hasRemaining()) {
             end = readPosition;
           }
@@ -199,6 +207,10 @@ public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
       var pending = inFlight.remove();
       var bytes = receive(pending.request());
       int missing = pending.lengthBytes() - bytes.remaining();
+      if (missing < 0) {
+        throw new DriverException(
+            new DriverError.Io(name, "the server returned more bytes than requested"));
+      }
       if (bytes.hasRemaining() && missing > 0) {
         long from = pending.position() + bytes.remaining();
         inFlight.addFirst(new PendingRead<>(source.sendRead(from, missing), from, missing));

@@ -57,6 +57,10 @@ final class DirectorySnapshot implements AutoCloseable {
   }
 
   void add(DirectoryWalker.WalkEntry visited) throws IOException {
+    // The counter stops at 2 GiB. A server can present a tree without end.
+    if (out.size() == Integer.MAX_VALUE) {
+      throw new IOException("The snapshot is too large");
+    }
     var entry = visited.entry();
     boolean directory = entry.kind() == Kind.DIRECTORY;
     out.writeUTF(visited.cursor());

@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,6 +25,7 @@ public final class SourceListCursor {
   private final boolean describeDirectories;
   private String cursor;
   private boolean exhausted;
+  private long elapsedNanos;
 
   /// Creates a cursor over files only.
   public SourceListCursor(RuntimeEnvironment env, Source source, ListScope scope, int pageSize) {
@@ -54,6 +56,11 @@ public final class SourceListCursor {
     return exhausted;
   }
 
+  /// Returns how long the origin has taken for all pages so far.
+  Duration elapsed() {
+    return Duration.ofNanos(elapsedNanos);
+  }
+
   /// Returns the unreadable paths skipped since the last call. They may contain matching keys.
   public List<UnreadablePath> drainUnreadable() {
     var taken = List.copyOf(unreadable);
@@ -71,6 +78,7 @@ public final class SourceListCursor {
     if (exhausted) {
       return Future.succeededFuture(List.of());
     }
+    long startNanos = env.nanos();
     return env.bus()
         .request(
             OriginFileReadContract.LIST_FILES.at(source.originId()),
@@ -82,6 +90,7 @@ public final class SourceListCursor {
                 source.path(),
                 describeDirectories),
             TIMEOUT_MILLIS)
+        .andThen(_ -> elapsedNanos += env.nanos() - startNanos)
         .map(this::acceptPage);
   }
 

@@ -14,6 +14,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -36,6 +37,9 @@ public final class TreeLister {
 
   /// A key with its entry on each source, or a common prefix if `items` is null.
   private record Row(String key, @Nullable List<SourceListEntry> items) {}
+
+  /// An origin can list directories without end, none of which adds a row.
+  private static final Duration MAX_TIME_PER_SOURCE = Duration.ofMinutes(2);
 
   private final FileLocator locator;
   private final FileMetadataLoader metadataLoader;
@@ -127,6 +131,10 @@ public final class TreeLister {
 
   private Future<Void> fill(int source) {
     var cursor = cursors.get(source);
+    if (cursor.elapsed().compareTo(MAX_TIME_PER_SOURCE) > 0) {
+      dropSource(source, "The origin keeps listing entries that do not fill the page");
+      return Future.succeededFuture();
+    }
     return cursor
         .next()
         .compose(

@@ -16,6 +16,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.OriginMarker;
@@ -267,12 +268,16 @@ public final class JournalFileStore {
   private JournalFiles listFiles() throws DriverException {
     var marker = readMarker(origin.driver());
     var files = new ArrayList<JournalFile>();
+    var budget = new OperationBudget(JournalFileName.DIRECTORY);
     for (@Nullable String after = ""; after != null; ) {
       var page = listPage(origin.driver(), after);
-      page.entries().stream()
-          .filter(entry -> entry.kind() == StorageDriver.Kind.FILE)
-          .filter(entry -> JournalFileName.parse(entry.name()).isPresent())
-          .forEach(entry -> files.add(new JournalFile(entry.name(), entry.sizeBytes())));
+      budget.recordResponse(!page.entries().isEmpty());
+      for (var entry : page.entries()) {
+        if (entry.kind() == StorageDriver.Kind.FILE
+            && JournalFileName.parse(entry.name()).isPresent()) {
+          files.add(new JournalFile(budget.retain(entry.name()), entry.sizeBytes()));
+        }
+      }
       after = page.next();
     }
     return marker == null

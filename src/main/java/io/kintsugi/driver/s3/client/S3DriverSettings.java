@@ -1,6 +1,7 @@
 package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.core.Secret;
+import io.kintsugi.core.UntrustedText;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -222,14 +223,9 @@ public record S3DriverSettings(
     return checksums == ChecksumMode.ALWAYS || (payloads == PayloadSigning.SIGNED && !isTls());
   }
 
-  String redactSecrets(String text) {
-    var redacted = text;
-    for (var secret : new Secret[] {accessKey, secretKey, sessionToken}) {
-      if (secret != null && !secret.reveal().isEmpty()) {
-        redacted = redacted.replace(secret.reveal(), "***");
-      }
-    }
-    return redacted;
+  /// Makes text from the server fit for an error message.
+  String sanitize(String text) {
+    return UntrustedText.sanitize(text, accessKey, secretKey, sessionToken);
   }
 
   private static void require(boolean condition, String message) {

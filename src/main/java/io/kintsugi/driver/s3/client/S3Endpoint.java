@@ -2,6 +2,7 @@ package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.common.SigV4;
 import java.net.URI;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The resolved address of a bucket.
@@ -10,6 +11,8 @@ import org.jspecify.annotations.Nullable;
 record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
   private static final int HTTPS_PORT = 443;
   private static final int HTTP_PORT = 80;
+  private static final Pattern AWS_S3_HOST =
+      Pattern.compile("(.+\\.)?s3([.-][a-z0-9-]+){0,2}\\.amazonaws\\.com(\\.cn)?");
 
   static S3Endpoint of(S3DriverSettings settings) {
     var uri = settings.endpoint();
@@ -34,7 +37,8 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
     return port == (tls ? HTTPS_PORT : HTTP_PORT) ? host : host + ":" + port;
   }
 
-  /// Returns the target of a redirect, or null if it is missing, malformed or a downgrade from TLS.
+  /// Returns the target of a redirect, or null if it is missing, malformed, a downgrade from TLS or
+  /// another operator's host.
   @Nullable S3Endpoint resolveRedirect(
       S3DriverSettings settings, String location, String endpoint) {
     try {
@@ -44,15 +48,13 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
           return null;
         }
         boolean secure = "https".equalsIgnoreCase(uri.getScheme());
-        return tls && !secure
-            ? null
-            : forRedirect(secure, uri.getHost(), uri.getPort(), settings.bucket());
+        return tls && !secure ? null : forRedirect(secure, uri.getHost(), uri.getPort(), settings);
       }
       if (!endpoint.isEmpty()) {
         var uri = URI.create("//" + endpoint);
         return uri.getHost() == null
             ? null
-            : forRedirect(tls, uri.getHost(), uri.getPort(), settings.bucket());
+            : forRedirect(tls, uri.getHost(), uri.getPort(), settings);
       }
       return null;
     } catch (IllegalArgumentException e) {
@@ -60,7 +62,16 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
     }
   }
 
-  private static S3Endpoint forRedirect(boolean tls, String host, int port, String bucket) {
-    return of(tls, host, port, host.startsWith(bucket + ".") ? "" : "/" + bucket);
+  /// A redirect receives signed requests, the session token and data, and could point into the
+  /// node's own network. It must stay on the configured host, or move between regions of AWS.
+  private static @Nullable S3Endpoint forRedirect(
+      boolean tls, String host, int port, S3DriverSettings settings) {
+    var bucket = settings.bucket();
+    var configured = settings.endpoint().getHost();
+    boolean trusted =
+        host.equalsIgnoreCase(configured)
+            || host.equalsIgnoreCase(bucket + "." + configured)
+            || (AWS_S3_HOST.matcher(configured).matches() && AWS_S3_HOST.matcher(host).matches());
+    return trusted ? of(tls, host, port, host.startsWith(bucket + ".") ? "" : "/" + bucket) : null;
   }
 }

@@ -86,7 +86,7 @@ public final class S3ErrorMapper {
     var code = errorBody.code().isEmpty() ? "" : ", " + errorBody.code();
     var message = errorBody.message().isEmpty() ? "" : ": " + errorBody.message();
     var text = "the server returned HTTP " + status + code + message;
-    return settings.redactSecrets(text.length() > 500 ? text.substring(0, 500) : text);
+    return settings.sanitize(text);
   }
 
   public DriverException fromTransportFailure(String name, Throwable cause) {
@@ -98,7 +98,7 @@ public final class S3ErrorMapper {
   private DriverError classify(String name, Throwable cause) {
     var message =
         cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
-    var text = settings.redactSecrets(message);
+    var text = settings.sanitize(message);
     return switch (cause) {
       case TimeoutException _ -> new DriverError.Timeout(name);
       case ConnectException _ when text.contains("timed out") -> new DriverError.Timeout(name);

@@ -2,6 +2,7 @@ package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.common.SigV4;
 import io.kintsugi.common.SigV4Signer;
+import io.kintsugi.driver.support.RemoteValues;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -25,6 +26,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,8 +47,13 @@ public final class S3HttpClient {
   /// The maximum size of a received body chunk.
   private static final int CHUNK_BYTES = 64 << 10;
 
-  /// The default limit for a buffered response body.
-  public static final int MAX_RESPONSE_BYTES = 8 << 20;
+  /// The limit for a page of a listing: a thousand long, URL-encoded keys.
+  public static final int MAX_LISTING_BYTES = 8 << 20;
+
+  /// The limit for other documents. Error documents are cut there, and parsed on an event loop.
+  public static final int MAX_RESPONSE_BYTES = 64 << 10;
+
+  private static final Pattern REGION = Pattern.compile("[\\w.:-]{1,64}");
 
   private final Vertx vertx;
   private final S3DriverSettings settings;
@@ -112,11 +119,6 @@ public final class S3HttpClient {
     return closed;
   }
 
-  /// Sends a buffered request and reads the complete response.
-  public Future<S3ClientResponse> send(S3ClientRequest request) {
-    return send(request, MAX_RESPONSE_BYTES, settings.timeout());
-  }
-
   /// Sends a request and buffers the response.
   ///
   /// @param maxBytes a longer response body fails the request
@@ -144,12 +146,17 @@ public final class S3HttpClient {
   /// @param download null for an error response
   public record StreamingResponse(S3ClientResponse response, @Nullable S3ResponseBody download) {}
 
-  public Future<StreamingResponse> open(S3ClientRequest request) {
+  /// Sends a range request and streams at most `bytes` bytes of its body.
+  public Future<StreamingResponse> open(S3ClientRequest request, int bytes) {
     return sendWithRetry(
-        request, this::open, StreamingResponse::response, settings.timeout(), MAX_ATTEMPTS);
+        request,
+        response -> open(response, bytes),
+        StreamingResponse::response,
+        settings.timeout(),
+        MAX_ATTEMPTS);
   }
 
-  private Future<StreamingResponse> open(HttpClientResponse response) {
+  private Future<StreamingResponse> open(HttpClientResponse response, int bytes) {
     if (response.statusCode() / 100 != 2) {
       return readBody(response, MAX_RESPONSE_BYTES, false)
           .map(s3Response -> new StreamingResponse(s3Response, null));
@@ -158,7 +165,7 @@ public final class S3HttpClient {
         new S3ClientResponse(response.statusCode(), response.headers(), Buffer.buffer());
     return Future.succeededFuture(
         new StreamingResponse(
-            s3Response, S3ResponseBody.of(context, response, settings.timeout())));
+            s3Response, S3ResponseBody.of(context, response, bytes, settings.timeout())));
   }
 
   private <T> Future<T> sendWithRetry(
@@ -295,23 +302,28 @@ public final class S3HttpClient {
     return options;
   }
 
-  /// @param truncate true to truncate an oversized body instead of failing
+  /// @param truncate true to truncate an oversized body instead of failing, as for any error
   private static Future<S3ClientResponse> readBody(
       HttpClientResponse response, int maxBytes, boolean truncate) {
     Promise<S3ClientResponse> promise = Promise.promise();
     var body = Buffer.buffer();
+    boolean success = response.statusCode() / 100 == 2;
+    int limit = success ? maxBytes : MAX_RESPONSE_BYTES;
     response.handler(bytes -> {
-      boolean success = response.statusCode() / 100 == 2;
-      boolean tooLong = body.length() + bytes.length() > (success ? maxBytes : MAX_RESPONSE_BYTES);
-      if (tooLong && truncate && success) {
-        body.appendBuffer(bytes, 0, maxBytes - body.length());
-        promise.tryComplete(new S3ClientResponse(response.statusCode(), response.headers(), body));
-        response.request().reset();
-      } else if (tooLong) {
-        promise.tryFail(new IllegalStateException("the response exceeds the size limit"));
-      } else {
-        body.appendBuffer(bytes);
+      if (promise.future().isComplete()) {
+        return;
       }
+      if (bytes.length() <= limit - body.length()) {
+        body.appendBuffer(bytes);
+        return;
+      }
+      if (truncate || !success) {
+        body.appendBuffer(bytes, 0, limit - body.length());
+        promise.complete(new S3ClientResponse(response.statusCode(), response.headers(), body));
+      } else {
+        promise.fail(new IllegalStateException("the response exceeds the size limit"));
+      }
+      response.request().reset();
     });
     response.exceptionHandler(promise::tryFail);
     response.endHandler(_ ->
@@ -363,7 +375,7 @@ public final class S3HttpClient {
     var header = response.header("x-amz-bucket-region");
     var reportedRegion =
         header.isEmpty() ? S3ResponseParser.parseError(response.body()).region() : header;
-    boolean changed = !reportedRegion.isEmpty() && !reportedRegion.equals(region);
+    boolean changed = REGION.matcher(reportedRegion).matches() && !reportedRegion.equals(region);
     if (changed) {
       region = reportedRegion;
       LOG.info(
@@ -380,7 +392,7 @@ public final class S3HttpClient {
 
   private boolean updateClockSkew(S3ClientResponse response) {
     var serverTime = response.dateHeader("date");
-    if (serverTime == null) {
+    if (serverTime == null || !RemoteValues.isPlausible(serverTime)) {
       return false;
     }
     var measuredSkew = Duration.between(clock.instant(), serverTime);

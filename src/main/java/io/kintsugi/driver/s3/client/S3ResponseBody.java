@@ -1,6 +1,7 @@
 package io.kintsugi.driver.s3.client;
 
 import io.vertx.core.Context;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClientResponse;
 import io.vertx.core.http.HttpClosedException;
 import java.nio.ByteBuffer;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 /// There is no backpressure; the caller bounds memory through the range it requests. The connection
 /// is therefore free as soon as the last byte arrives, however slow the reader is.
 public final class S3ResponseBody {
+  /// Smaller pieces are joined, or their overhead would take far more memory than their data.
+  private static final int MIN_CHUNK_BYTES = 4 << 10;
+
   private sealed interface Event {}
 
   private record Chunk(ByteBuffer bytes) implements Event {}
@@ -31,8 +35,11 @@ public final class S3ResponseBody {
   private @Nullable ByteBuffer current;
   private boolean ended;
 
-  /// Accessed only on the context.
+  /// This and the following fields are accessed only on the context.
   private boolean fullyReceived;
+
+  private int remainingBytes;
+  private Buffer pieces = Buffer.buffer();
 
   private S3ResponseBody(Context context, HttpClientResponse response, Duration timeout) {
     this.context = context;
@@ -40,16 +47,52 @@ public final class S3ResponseBody {
     this.timeout = timeout;
   }
 
-  /// Must be called on the response's context before any body data is delivered.
-  static S3ResponseBody of(Context context, HttpClientResponse response, Duration timeout) {
+  /// Must be called on the response's context before any body data is delivered. A body that is
+  /// longer than `maxBytes` is cut there.
+  static S3ResponseBody of(
+      Context context, HttpClientResponse response, int maxBytes, Duration timeout) {
     var download = new S3ResponseBody(context, response, timeout);
-    response.handler(bytes -> download.events.add(new Chunk(ByteBuffer.wrap(bytes.getBytes()))));
+    download.remainingBytes = maxBytes;
+    response.handler(download::receive);
     response.endHandler(_ -> {
       download.fullyReceived = true;
-      download.events.add(new End());
+      download.finish(new End());
     });
-    response.exceptionHandler(cause -> download.events.add(new Failed(cause)));
+    response.exceptionHandler(cause -> download.finish(new Failed(cause)));
     return download;
+  }
+
+  private void receive(Buffer bytes) {
+    if (bytes.length() > remainingBytes) {
+      pieces.appendBuffer(bytes, 0, remainingBytes);
+      finish(new End());
+      reset();
+      return;
+    }
+    remainingBytes -= bytes.length();
+    if (bytes.length() >= MIN_CHUNK_BYTES) {
+      enqueuePieces();
+      events.add(new Chunk(ByteBuffer.wrap(bytes.getBytes())));
+    } else if (pieces.appendBuffer(bytes).length() >= MIN_CHUNK_BYTES) {
+      enqueuePieces();
+    }
+  }
+
+  private void enqueuePieces() {
+    if (pieces.length() > 0) {
+      events.add(new Chunk(ByteBuffer.wrap(pieces.getBytes())));
+      pieces = Buffer.buffer();
+    }
+  }
+
+  private void finish(Event last) {
+    enqueuePieces();
+    events.add(last);
+  }
+
+  private void reset() {
+    response.handler(_ -> {});
+    response.request().reset();
   }
 
   /// Fills the buffer, stopping early only at the end of the body.
@@ -84,8 +127,7 @@ public final class S3ResponseBody {
   public void close() {
     context.runOnContext(_ -> {
       if (!fullyReceived) {
-        response.handler(_ -> {});
-        response.request().reset();
+        reset();
       }
     });
   }

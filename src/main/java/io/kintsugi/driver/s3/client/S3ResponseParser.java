@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
@@ -22,6 +23,30 @@ import org.jspecify.annotations.Nullable;
 /// Parses the XML bodies of S3 responses. DTDs and external entities are rejected.
 public final class S3ResponseParser {
   private static final int MAX_DEPTH = 16;
+
+  /// A page of a thousand objects has about ten thousand.
+  private static final int MAX_ELEMENTS = 100_000;
+
+  private static final int MAX_NAME_CHARS = 128;
+
+  /// The limit for upload ids and ETags, of which a multipart upload keeps thousands.
+  public static final int MAX_ID_CHARS = 2048;
+
+  /// Other elements are not retained.
+  private static final Set<String> LISTING_FIELDS =
+      Set.of("EncodingType", "IsTruncated", "NextContinuationToken");
+
+  private static final Set<String> OBJECT_FIELDS =
+      Set.of("Contents/Key", "Contents/Size", "Contents/LastModified", "Contents/ETag");
+  private static final Set<String> UPLOAD_FIELDS =
+      Set.of(
+          "IsTruncated",
+          "NextKeyMarker",
+          "NextUploadIdMarker",
+          "Upload/Key",
+          "Upload/UploadId",
+          "Upload/Initiated");
+
   private static final XMLInputFactory FACTORY = newFactory();
 
   public record ObjectSummary(String key, long sizeBytes, Instant modified, String etag) {}
@@ -57,6 +82,7 @@ public final class S3ResponseParser {
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
     factory.setProperty(XMLInputFactory.IS_COALESCING, true);
+    factory.setProperty("jdk.xml.maxXMLNameLimit", MAX_NAME_CHARS);
     return factory;
   }
 
@@ -92,6 +118,7 @@ public final class S3ResponseParser {
     if (text == null || text.isEmpty()) {
       throw new IOException("the response has no element " + element);
     }
+    require(text.length() <= MAX_ID_CHARS, element + " is too long");
     return text;
   }
 
@@ -106,17 +133,18 @@ public final class S3ResponseParser {
     var values = new HashMap<String, String>();
     var prefixes = new ArrayList<String>();
     var items = new ArrayList<Map<String, String>>();
+    var item = new HashMap<String, String>();
     parse(
         body,
         (path, text) -> {
-          if (path.startsWith("Contents/")) {
-            values.put(path, text);
+          if (OBJECT_FIELDS.contains(path)) {
+            item.put(path, text);
           } else if (path.equals("Contents")) {
-            items.add(new HashMap<>(values));
-            values.keySet().removeIf(name -> name.startsWith("Contents/"));
+            items.add(Map.copyOf(item));
+            item.clear();
           } else if (path.equals("CommonPrefixes/Prefix")) {
             prefixes.add(text);
-          } else {
+          } else if (LISTING_FIELDS.contains(path)) {
             values.put(path, text);
           }
         },
@@ -130,7 +158,7 @@ public final class S3ResponseParser {
         "truncated listing without a continuation token");
     try {
       return new Listing(
-          items.stream().map(item -> toSummary(item, encoded)).toList(),
+          items.stream().map(fields -> toSummary(fields, encoded)).toList(),
           prefixes.stream().map(prefix -> decode(prefix, encoded)).toList(),
           truncated ? token : null);
     } catch (IllegalArgumentException e) {
@@ -153,8 +181,9 @@ public final class S3ResponseParser {
     parse(
         body,
         (path, text) -> {
-          values.put(path, text);
-          if (path.equals("Upload")) {
+          if (UPLOAD_FIELDS.contains(path)) {
+            values.put(path, text);
+          } else if (path.equals("Upload")) {
             uploads.add(
                 new PendingUpload(
                     values.getOrDefault("Upload/Key", ""),
@@ -208,6 +237,7 @@ public final class S3ResponseParser {
           FACTORY.createXMLStreamReader(new ByteArrayInputStream(stripWhitespace(body)), "UTF-8");
       var path = new ArrayDeque<String>();
       var text = new StringBuilder();
+      int elements = 0;
       while (xml.hasNext()) {
         switch (xml.next()) {
           case XMLStreamConstants.START_ELEMENT -> {
@@ -216,6 +246,7 @@ public final class S3ResponseParser {
             }
             path.addLast(xml.getLocalName());
             require(path.size() <= MAX_DEPTH, "nesting is too deep");
+            require(++elements <= MAX_ELEMENTS, "too many elements");
             text.setLength(0);
           }
           case XMLStreamConstants.CHARACTERS, XMLStreamConstants.CDATA ->

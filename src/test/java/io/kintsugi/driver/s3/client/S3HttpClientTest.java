@@ -156,10 +156,29 @@ class S3HttpClientTest {
     var target = S3Endpoint.of(settings);
     assertThat(target.resolveRedirect(settings, "http://evil.test/b", "")).isNull();
     assertThat(target.resolveRedirect(settings, "/b", "")).isNull();
-    assertThat(target.resolveRedirect(settings, "", "b.s3.eu.test"))
-        .isEqualTo(new S3Endpoint(true, "b.s3.eu.test", 443, ""));
+    assertThat(target.resolveRedirect(settings, "http://s3.test/b", "")).isNull();
+    assertThat(target.resolveRedirect(settings, "", "b.s3.test"))
+        .isEqualTo(new S3Endpoint(true, "b.s3.test", 443, ""));
     assertThat(target.path("")).isEqualTo("/b");
     assertThat(target.path("a b")).isEqualTo("/b/a%20b");
+  }
+
+  @Test
+  void followsRedirectOnlyBetweenRegionsOfAws() {
+    var settings =
+        S3DriverSettings.of(
+            URI.create("https://s3.us-east-1.amazonaws.com"),
+            "b",
+            "",
+            new Secret("a"),
+            new Secret("s"));
+    var target = S3Endpoint.of(settings);
+    assertThat(target.resolveRedirect(settings, "", "b.s3-eu-west-1.amazonaws.com")).isNotNull();
+    assertThat(target.resolveRedirect(settings, "", "b.s3.amazonaws.com")).isNotNull();
+    assertThat(target.resolveRedirect(settings, "", "ec2-1-2-3-4.compute-1.amazonaws.com"))
+        .isNull();
+    assertThat(target.resolveRedirect(settings, "", "s3.amazonaws.com.evil.test")).isNull();
+    assertThat(target.resolveRedirect(settings, "https://169.254.169.254/", "")).isNull();
   }
 
   @Test

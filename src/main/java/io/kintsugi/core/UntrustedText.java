@@ -1,0 +1,42 @@
+package io.kintsugi.core;
+
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Prepares text that another server sent for errors, logs and alerts.
+@Pure
+public final class UntrustedText {
+  private static final int MAX_CHARS = 500;
+
+  /// Control characters, line separators and the overrides of the writing direction.
+  private static final Pattern UNPRINTABLE =
+      Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]");
+
+  private UntrustedText() {}
+
+  /// Returns one short, printable line without the secrets.
+  public static String sanitize(String text, @Nullable Secret... secrets) {
+    var redacted = text;
+    for (var secret : secrets) {
+      if (secret != null && !secret.reveal().isEmpty()) {
+        redacted = redacted.replace(secret.reveal(), "***");
+      }
+    }
+    // Cut last, so that no part of a secret remains.
+    return printable(truncate(redacted, MAX_CHARS));
+  }
+
+  /// Replaces the characters that could forge a log line or control a terminal with spaces.
+  public static String printable(String text) {
+    return UNPRINTABLE.matcher(text).replaceAll(" ");
+  }
+
+  /// Returns at most `maxChars` characters, without splitting a surrogate pair.
+  public static String truncate(String text, int maxChars) {
+    if (text.length() <= maxChars) {
+      return text;
+    }
+    boolean splitsPair = Character.isHighSurrogate(text.charAt(maxChars - 1));
+    return text.substring(0, splitsPair ? maxChars - 1 : maxChars);
+  }
+}

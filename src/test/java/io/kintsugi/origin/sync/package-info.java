@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.sync;
+
+import org.jspecify.annotations.NullMarked;
