@@ -9,6 +9,7 @@ import io.kintsugi.contract.alert.SmtpSecurity;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
+import io.kintsugi.core.UntrustedText;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -41,8 +42,8 @@ import javax.net.ssl.SSLException;
 
 /// Makes one delivery attempt over HTTP or SMTP.
 ///
-/// An HTTP connection goes to the very address that [DestinationPolicy] has checked, so DNS cannot
-/// change in between. Redirects are not followed and response bodies are not read.
+/// A connection goes to the very address that [DestinationPolicy] has checked, so DNS cannot change
+/// in between. Redirects are not followed and response bodies are not read.
 public final class NotificationSender {
   private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
   private static final int RESPONSE_TIMEOUT_MILLIS = 15_000;
@@ -94,24 +95,24 @@ public final class NotificationSender {
               case EMAIL -> sendMail(channel, notification);
             })
         .timeout(ATTEMPT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-        .recover(cause -> Future.failedFuture(describe(cause)));
+        .recover(cause -> Future.failedFuture(describe(cause, channel)));
   }
 
-  private static KintsugiException describe(Throwable cause) {
+  private static KintsugiException describe(Throwable cause, Channel channel) {
     if (cause instanceof KintsugiException failure) {
       return failure;
     }
     // The outer exception of a failed TLS handshake does not say why it failed.
     if (cause instanceof SSLException && cause.getCause() instanceof SSLException reason) {
-      return describe(reason);
+      return describe(reason, channel);
     }
     // The HTTP client's timeout message quotes the URL's path.
     var text =
         cause instanceof TimeoutException
             ? "The receiver did not respond in time"
-            : requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName())
-                .replaceAll("\\p{Cntrl}", " ");
-    return unavailable(text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
+            : requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
+    return unavailable(
+        UntrustedText.truncate(UntrustedText.sanitize(text, channel.secret()), MAX_ERROR_LENGTH));
   }
 
   private static KintsugiException unavailable(String message) {
@@ -195,9 +196,18 @@ public final class NotificationSender {
             request
                 .send(body)
                 .map(response -> response.exceptionHandler(_ -> {}).statusCode())
+                .recover(NotificationSender::withoutResponseText)
                 .timeout(RESPONSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                 .andThen(_ -> request.connection().close()))
         .compose(NotificationSender::checkStatus);
+  }
+
+  /// The decoder quotes what it cannot parse, which would show the greeting of any local service.
+  private static Future<Integer> withoutResponseText(Throwable cause) {
+    return Future.failedFuture(
+        cause instanceof IllegalArgumentException
+            ? unavailable("The receiver's response is not HTTP")
+            : cause);
   }
 
   /// Tries the addresses in order.
@@ -236,24 +246,31 @@ public final class NotificationSender {
             .addHeader("Auto-Submitted", "auto-generated");
     return resolve(smtp.host())
         .compose(addresses -> {
-          var client = MailClient.create(vertx, mailConfig(channel, smtp, addresses.getFirst()));
-          return client
-              .sendMail(message)
-              .timeout(RESPONSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
-              .andThen(_ -> client.close());
-        })
+          var tunnel =
+              new SmtpTunnel(vertx, addresses.getFirst(), smtp.port(), CONNECT_TIMEOUT_MILLIS);
+          return tunnel
+              .open()
+              .compose(proxy -> sendMail(mailConfig(channel, smtp).setProxyOptions(proxy), message))
+              .recover(cause -> Future.failedFuture(tunnel.explain(cause)))
+              .andThen(_ -> tunnel.close());
+        });
+  }
+
+  private Future<Void> sendMail(MailConfig config, MailMessage message) {
+    var client = MailClient.create(vertx, config);
+    return client
+        .sendMail(message)
+        .timeout(RESPONSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+        .andThen(_ -> client.close())
         .mapEmpty();
   }
 
-  /// TLS connects by name, because the certificate check needs it and rules out other servers.
-  ///
   /// The host name verification algorithm must stay unset. The mail client then verifies the name,
   /// but it turns verification off if any algorithm is configured.
-  private static MailConfig mailConfig(Channel channel, SmtpSettings smtp, InetAddress address) {
+  private static MailConfig mailConfig(Channel channel, SmtpSettings smtp) {
     var config =
         new MailConfig()
-            .setHostname(
-                smtp.security() == SmtpSecurity.NONE ? address.getHostAddress() : smtp.host())
+            .setHostname(smtp.host())
             .setPort(smtp.port())
             .setSsl(smtp.security() == SmtpSecurity.TLS)
             .setStarttls(

@@ -10,6 +10,7 @@ import io.kintsugi.alert.WebhookReceiver;
 import io.kintsugi.alert.rule.AlertBuilder;
 import io.kintsugi.core.Secret;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import java.net.InetAddress;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -116,6 +117,51 @@ class NotificationSenderTest {
     receiver.status = 303;
     assertThatThrownBy(() -> send("127.0.0.1")).hasMessageContaining("redirects are not followed");
     assertThat(receiver.requests).hasSize(1);
+  }
+
+  /// Listens on loopback and greets each client, without understanding what it sends.
+  private int greet(Buffer greeting) {
+    return vertx
+        .createNetServer()
+        .connectHandler(socket -> socket.exceptionHandler(_ -> {}).write(greeting))
+        .listen(0, "127.0.0.1")
+        .await()
+        .actualPort();
+  }
+
+  /// Sends to a name that only the test's resolver knows.
+  private void sendMail(int port, String security) {
+    var channel =
+        ChannelEditor.create(
+            channelChange(
+                "{'name':'m','type':'email','smtpHost':'mail.invalid','smtpPort':%d,'smtpSecurity':'%s','from':'a@b','to':['c@d']}"
+                    .formatted(port, security)));
+    new NotificationSender(
+            vertx,
+            InstantSource.fixed(NOW),
+            _ -> new InetAddress[] {InetAddress.ofLiteral("127.0.0.1")})
+        .send(channel, NOTIFICATION)
+        .await();
+  }
+
+  @Test
+  void stopsReadingEndlessSmtpResponse() {
+    int port = greet(Buffer.buffer("220 " + "x".repeat(1 << 20)));
+    assertThatThrownBy(() -> sendMail(port, "none")).hasMessageContaining("too long");
+  }
+
+  @Test
+  void mailWithTlsGoesToCheckedAddress() {
+    int port = greet(Buffer.buffer("554 closed for the holidays\r\n"));
+    assertThatThrownBy(() -> sendMail(port, "starttls")).hasMessageContaining("holidays");
+  }
+
+  @Test
+  void webhookDoesNotRevealGreetingOfOtherService() {
+    var channel = webhook("http://127.0.0.1:" + greet(Buffer.buffer("SSH-2.0-OpenSSH 9.9 x\r\n")));
+    var sender = new NotificationSender(vertx, InstantSource.fixed(NOW));
+    assertThatThrownBy(() -> sender.send(channel, NOTIFICATION).await())
+        .hasMessageNotContaining("SSH");
   }
 
   @Test
