@@ -3,6 +3,7 @@ package io.kintsugi.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.BuildVersion;
 import io.kintsugi.cli.connection.ConnectionOptions;
+import io.kintsugi.cli.output.TerminalSafePrintStream;
 import io.kintsugi.config.NodeCommands;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -42,6 +43,10 @@ public final class KintsugiCli implements Callable<Integer> {
 
   private final PrintStream out;
   private final PrintStream err;
+
+  /// Help may be colored, and contains nothing from a server.
+  private final PrintStream helpOut;
+
   private final Map<String, String> environment;
   private @Nullable AdminApiClient api;
   private boolean printed;
@@ -86,8 +91,9 @@ public final class KintsugiCli implements Callable<Integer> {
 
   private KintsugiCli(PrintStream out, PrintStream err, Map<String, String> environment) {
     this.environment = environment;
-    this.out = out;
-    this.err = err;
+    this.out = new TerminalSafePrintStream(out);
+    this.err = new TerminalSafePrintStream(err);
+    helpOut = out;
   }
 
   public static void main(String[] args) {
@@ -121,7 +127,7 @@ public final class KintsugiCli implements Callable<Integer> {
   private CommandLine commandLine(List<Class<?>> commands) {
     var commandLine = new CommandLine(this);
     commands.forEach(commandLine::addSubcommand);
-    commandLine.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
+    commandLine.setOut(new PrintWriter(helpOut, true, StandardCharsets.UTF_8));
     commandLine.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
     commandLine.setCaseInsensitiveEnumValuesAllowed(true);
     // An object key may start with "@".
@@ -145,7 +151,8 @@ public final class KintsugiCli implements Callable<Integer> {
     err.println("kintsugi: " + failure.getMessage());
     boolean suggested = UnmatchedArgumentException.printSuggestions(failure, err);
     if (!suggested && command.getParent() != null) {
-      err.print(command.getHelp().commandList());
+      err.print(
+          new Help(command.getCommandSpec(), Help.defaultColorScheme(Help.Ansi.OFF)).commandList());
     }
     err.println("Run '" + command.getCommandSpec().qualifiedName() + " --help' for usage.");
     return EXIT_USAGE;
@@ -207,7 +214,7 @@ public final class KintsugiCli implements Callable<Integer> {
   @Override
   public Integer call() {
     if (spec != null) {
-      spec.commandLine().usage(out);
+      spec.commandLine().usage(helpOut);
     }
     return EXIT_OK;
   }

@@ -68,6 +68,18 @@ class KintsugiCliTest {
             (child, subcommand) -> assertDocumented(reference, name + " " + child, subcommand));
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {200, 500})
+  void serverCannotControlTheTerminal(int status) throws Exception {
+    var response = "{\"message\":\"é\\u001b]0;x\\u0007\\r\\u009b\"}";
+    try (var server = RecordingServer.http(status, response)) {
+      var result = run("--url", server.url(), "--json", "buckets", "list");
+      assertThat(result.out() + result.err())
+          .contains("é\\u001B]0;x\\u0007", "\\u009B")
+          .doesNotContain("\u001b", "\r", "\u009b");
+    }
+  }
+
   @Test
   void printsVersion() {
     assertThat(run("--version").out()).startsWith("kintsugi 0.");

@@ -45,7 +45,8 @@ public final class ProgressBar {
             detail);
     int step = (int) (bounded * STEPS);
     if (terminal) {
-      out.print("\r" + line + " ".repeat(Math.max(0, LINE_WIDTH - line.length())));
+      out.write('\r');
+      out.print(line + " ".repeat(Math.max(0, LINE_WIDTH - line.length())));
       out.flush();
     } else if (step != lastStep && !line.equals(lastLine)) {
       out.println(line);
