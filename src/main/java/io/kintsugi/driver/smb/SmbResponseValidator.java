@@ -48,6 +48,7 @@ final class SmbResponseValidator {
   private static final int FILE_ALL_INFORMATION = 0x1201;
 
   private static final int VOLUME_INFORMATION = 0x0102;
+  private static final int SECURITY_DESCRIPTOR = 0x0003;
 
   /// The offsets of the name length in the three structures that have one.
   private static final int FILE_NAME_LENGTH = 96;
@@ -55,8 +56,11 @@ final class SmbResponseValidator {
   private static final int VOLUME_LABEL_LENGTH = 12;
   private static final int ENTRY_NAME_LENGTH = 60;
 
-  /// The pending queries whose result has a name: message id to the offset of its length.
-  private final Map<Long, Integer> nameLengthOffsets = new ConcurrentHashMap<>();
+  /// The header, access mask and shortest SID of an access control entry.
+  private static final int MIN_ACE_BYTES = 16;
+
+  /// The type and class of each pending query, by message id.
+  private final Map<Long, Integer> queries = new ConcurrentHashMap<>();
 
   /// Zero until the login has succeeded.
   private volatile long sessionId;
@@ -79,12 +83,7 @@ final class SmbResponseValidator {
     }
     var buffer = new SMBBuffer();
     request.write(buffer);
-    long id = request.getHeader().getMessageId();
-    switch (wrap(buffer.array()).getShort(BODY + 2)) {
-      case FILE_ALL_INFORMATION -> nameLengthOffsets.put(id, FILE_NAME_LENGTH);
-      case VOLUME_INFORMATION -> nameLengthOffsets.put(id, VOLUME_LABEL_LENGTH);
-      default -> {}
-    }
+    queries.put(request.getHeader().getMessageId(), (int) wrap(buffer.array()).getChar(BODY + 2));
   }
 
   /// Checks a message as it came from the socket.
@@ -119,7 +118,7 @@ final class SmbResponseValidator {
     int status = message.getInt(STATUS);
     // Error and warning codes are negative. Such a response usually has no other fields.
     boolean hasResult = status >= 0 || status == STATUS_BUFFER_OVERFLOW;
-    var nameLengthOffset = nameLengthOffsets.remove(message.getLong(MESSAGE_ID));
+    var query = queries.remove(message.getLong(MESSAGE_ID));
     switch (command(message)) {
       case SMB2_NEGOTIATE -> {
         if (hasResult) {
@@ -141,8 +140,12 @@ final class SmbResponseValidator {
       }
       case SMB2_QUERY_INFO -> {
         checkLength(message, BODY + 4);
-        if (hasResult && nameLengthOffset != null) {
-          checkLength(output(message), nameLengthOffset);
+        // SMBJ ignores a response with a wrong signature, and would parse a second one.
+        if (query == null) {
+          throw invalid("it was not requested");
+        }
+        if (hasResult) {
+          checkQueryResult(query, output(message));
         }
       }
       case SMB2_IOCTL -> {
@@ -188,6 +191,30 @@ final class SmbResponseValidator {
     return message
         .slice(message.getChar(BODY + 2), message.getInt(BODY + 4))
         .order(ByteOrder.LITTLE_ENDIAN);
+  }
+
+  private static void checkQueryResult(int query, ByteBuffer result) {
+    switch (query) {
+      case FILE_ALL_INFORMATION -> checkLength(result, FILE_NAME_LENGTH);
+      case VOLUME_INFORMATION -> checkLength(result, VOLUME_LABEL_LENGTH);
+      case SECURITY_DESCRIPTOR -> {
+        checkAcl(result, result.getInt(12));
+        checkAcl(result, result.getInt(16));
+      }
+      default -> {}
+    }
+  }
+
+  /// SMBJ would read an entry without a size as often as the list's count says.
+  private static void checkAcl(ByteBuffer descriptor, int offset) {
+    int count = offset == 0 ? 0 : descriptor.getChar(offset + 4);
+    int entry = offset + 8;
+    for (int i = 0; i < count; i++) {
+      int sizeBytes = descriptor.getChar(entry + 2);
+      checkFits(MIN_ACE_BYTES, sizeBytes);
+      entry += sizeBytes;
+      checkFits(entry - offset, descriptor.getChar(offset + 2));
+    }
   }
 
   /// Entries must follow each other, or SMBJ would iterate over them for ever.

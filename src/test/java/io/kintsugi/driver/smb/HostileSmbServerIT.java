@@ -174,6 +174,20 @@ class HostileSmbServerIT {
   }
 
   @Test
+  void rejectsAccessControlEntryWithoutSize() throws Exception {
+    try (var driver = driver(false)) {
+      assertThat(driver.readAttributes("x")).isNotNull();
+      alter(
+          QUERY_INFO,
+          packet -> {
+            int descriptor = packet.getShort(BODY + 2);
+            packet.putShort(descriptor + packet.getInt(descriptor + 16) + 10, (short) 0);
+          });
+      assertFails(() -> driver.readAttributes("x"), "exceeds");
+    }
+  }
+
+  @Test
   void rejectsHugeLengthOfEncryptedMessage() throws Exception {
     try (var driver = driver(true)) {
       assertThat(driver.readSmall("x", 4)).asString().isEqualTo("true");

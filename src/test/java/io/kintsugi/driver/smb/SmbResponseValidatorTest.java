@@ -55,6 +55,12 @@ class SmbResponseValidatorTest {
   }
 
   @Test
+  void rejectsResultOfQueryThatIsNotPending() {
+    prepareResponse(16);
+    assertThatThrownBy(() -> validator.checkReceived(bytes)).hasMessageContaining("not requested");
+  }
+
+  @Test
   void rejectsEndlessLogin() {
     prepareResponse(1);
     assertThatThrownBy(
