@@ -33,6 +33,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,8 +47,8 @@ class HostileS3ServerTest {
 
   private static Vertx vertx;
 
-  private final FakeS3 server = new FakeS3(vertx);
-  private final S3Driver driver = new S3Driver(vertx, server.settings());
+  private FakeS3 server;
+  private S3Driver driver;
 
   @BeforeAll
   static void startVertx() {
@@ -57,6 +58,12 @@ class HostileS3ServerTest {
   @AfterAll
   static void stopVertx() {
     FakeS3.await(vertx.close());
+  }
+
+  @BeforeEach
+  void open() {
+    server = new FakeS3(vertx);
+    driver = new S3Driver(vertx, server.settings());
   }
 
   @AfterEach
