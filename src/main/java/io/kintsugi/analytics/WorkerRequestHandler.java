@@ -32,6 +32,10 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
+import java.time.Duration;
+import java.util.HashMap;
+import io.kintsugi.analytics.store.QueryCancellation;
+import io.kintsugi.contract.analytics.AnalyticsContract;
 import org.slf4j.LoggerFactory;
 
 /// Serves a worker's writes and queries.
@@ -45,6 +49,7 @@ final class WorkerRequestHandler {
   private final WorkerStorage storage;
   private final BlockingPool queryPool;
   private final BlockingPool writePool;
+  private final Map<QueryCancellation, AggregateQuery> running = new HashMap<>();
   private long storageBytes;
   private long proposals;
   private long proposalFailures;
@@ -75,7 +80,8 @@ final class WorkerRequestHandler {
         request -> writePool.run(() -> check(request)));
     bus.handle(
         AnalyticsWorkerContract.QUERY_PARTITION.at(member),
-        request -> query(List.of(request.partition()), request.query()));
+        request -> query(List.of(request.partition()), request.query(), AnalyticsWorkerContract.QUERY_PARTITION.timeoutMillis()));
+    bus.subscribe(AnalyticsContract.QUERY_ABANDONED, event -> cancel(event.id()));
     bus.handle(
         AnalyticsWorkerContract.EXPORT_PARTITION.at(member),
         request ->
@@ -141,14 +147,33 @@ final class WorkerRequestHandler {
                     .filter(ReplicaStatus::leads)
                     .map(ReplicaStatus::partition)
                     .toList(),
-                query));
+                query, AnalyticsWorkerContract.COMPUTE.timeoutMillis()));
   }
 
-  private Future<AggregateResult> query(List<Integer> partitions, AggregateQuery query) {
-    return read(
-        partitions,
-        (database, unconfirmed) ->
-            new AggregateResult(database.aggregate(partitions, query), unconfirmed, 1, 1));
+  /// @param timeoutMillis how long the caller waits; the query is cancelled after that
+  private Future<AggregateResult> query(
+      List<Integer> partitions, AggregateQuery query, long timeoutMillis) {
+    var cancellation = new QueryCancellation();
+    var result =
+        read(
+            partitions,
+            (database, unconfirmed) ->
+                new AggregateResult(
+                    database.aggregate(partitions, query, cancellation), unconfirmed, 1, 1));
+    var timeout = env.after(Duration.ofMillis(timeoutMillis), cancellation::cancel);
+    running.put(cancellation, query);
+    return result.andThen(_ -> {
+      timeout.cancel();
+      running.remove(cancellation);
+    });
+  }
+
+  private void cancel(String queryId) {
+    running.forEach((cancellation, query) -> {
+      if (queryId.equals(query.id())) {
+        cancellation.cancel();
+      }
+    });
   }
 
   private Future<LatestSamples> latest(QueryLatest request) {

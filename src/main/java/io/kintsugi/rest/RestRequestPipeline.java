@@ -81,6 +81,7 @@ final class RestRequestPipeline {
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
   private final ConnectionLimiter connections;
+  private final AbandonedRequestLimiter abandoned = new AbandonedRequestLimiter();
 
   RestRequestPipeline(
       RuntimeEnvironment env, RestAccessControl accessControl, ConnectionLimiter connections) {
@@ -165,7 +166,7 @@ final class RestRequestPipeline {
             streamed ? Math.min(sizeBytes, UploadLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
             () -> {
               var ended = Promise.<Void>promise();
-              context.addEndHandler(_ -> ended.tryComplete());
+              RestRequest.onFinished(context, ended::tryComplete);
               monitored.onBodyReserved(streamed ? Long.MAX_VALUE : sizeBytes);
               context.next();
               return ended.future();
@@ -251,8 +252,12 @@ final class RestRequestPipeline {
     if (route.bodyType() == RestRoute.BodyType.STREAM && accessControl.isAudited(operation)) {
       holdBody(context);
     }
-    accessControl
-        .runAudited(context, operation, () -> invokeHandler(route, request))
+    var handled =
+        abandoned.run(
+            request,
+            () -> accessControl.runAudited(context, operation, () -> invokeHandler(route, request)));
+    context.put(RestRequest.HANDLER_KEY, handled);
+    handled
         .onSuccess(reply -> send(context, reply))
         .onFailure(connections::onRequestFailed)
         .onFailure(cause ->
@@ -375,6 +380,9 @@ final class RestRequestPipeline {
   private void send(RoutingContext context, RestResponse reply) {
     var response = context.response();
     if (reply instanceof RestResponse.Upgraded || response.ended() || response.closed()) {
+      if (reply instanceof RestResponse.Stream stream) {
+        stream.bytes().cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+      }
       return;
     }
     response.setStatusCode(reply.status());

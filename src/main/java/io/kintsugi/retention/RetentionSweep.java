@@ -105,10 +105,13 @@ final class RetentionSweep {
   static Future<SweepReport> dryRun(RuntimeEnvironment env, ChangeRetentionPolicy change) {
     var sweep = new RetentionSweep(env, true, 0, () -> {});
     var bucket = change.bucket();
+    // Nobody receives the report after the caller's timeout.
+    var timeout = env.after(Duration.ofMillis(RetentionContract.DRY_RUN.timeoutMillis()), sweep::cancel);
     return env.bus()
         .request(RetentionContract.PREVIEW_RETENTION_POLICY, change)
         .compose(policy ->
             bucket == null ? sweep.previewGlobal(policy) : sweep.previewBucket(bucket, policy))
+        .andThen(_ -> timeout.cancel())
         .map(_ -> {
           sweep.finish();
           return sweep.report();

@@ -47,6 +47,16 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
+import io.kintsugi.contract.analytics.AnalyticsContract.QueryAbandoned;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.FailureCode;
+import io.vertx.core.Future;
+import java.util.stream.Stream;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the analytics API against a control and one worker (E1, E3, E4, E5).
@@ -278,6 +288,31 @@ class AnalyticsControlVerticleTest {
     assertThat(error.getString("message")).contains("more than 10000 series");
     assertThat(IntStream.range(0, 12).mapToLong(i -> count("narrow" + i)).sum()).isZero();
     post("/metrics", "{'key':'wide','value':1,'tags':{'id':'7'}}");
+  }
+
+  @Test
+  void workerCancelsQueriesThatWereAbandoned() {
+    post("/metrics", "{'key':'abandoned','value':1}");
+    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var filter = SampleFilter.of("abandoned", 0, Long.MAX_VALUE, Map.of());
+    var query = new AggregateQuery(filter, List.of(), 0, 0, false);
+    var abandoned =
+        Stream.generate(() -> bus.request(AnalyticsContract.AGGREGATE, query.withId("gone")))
+            .limit(20)
+            .toList();
+    var wanted = bus.request(AnalyticsContract.AGGREGATE, query.withId("wanted"));
+
+    while (!wanted.isComplete()) {
+      bus.publish(AnalyticsContract.QUERY_ABANDONED, new QueryAbandoned("gone"));
+      LockSupport.parkNanos(1_000_000);
+    }
+
+    assertThat(wanted.await().aggregates().total().summary().count()).isEqualTo(1);
+    Future.join(abandoned).otherwiseEmpty().await();
+    assertThat(abandoned)
+        .filteredOn(Future::failed)
+        .isNotEmpty()
+        .allMatch(one -> KintsugiException.from(one.cause()).is(FailureCode.CANCELLED));
   }
 
   @Test

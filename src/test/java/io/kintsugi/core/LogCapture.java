@@ -33,6 +33,10 @@ public final class LogCapture implements AutoCloseable {
     return new LogCapture((Logger) LoggerFactory.getLogger(loggerClass));
   }
 
+  public static LogCapture ofAllLoggers() {
+    return new LogCapture((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME));
+  }
+
   public List<JsonObject> all() {
     return lines;
   }

@@ -26,6 +26,16 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import io.kintsugi.core.LogCapture;
+import java.io.EOFException;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.Promise;
+import io.vertx.core.Handler;
+import io.vertx.core.eventbus.DeliveryContext;
+import java.util.concurrent.atomic.AtomicInteger;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import org.junit.jupiter.api.Test;
 
 /// Tests what a client can make the REST gateway hold or compute.
@@ -134,6 +144,120 @@ class RestHostileClientTest extends RestFixture {
     await().until(() -> countOpenFiles("swagger-ui-bundle.js") <= MAX_CONNECTIONS);
     try (var other = RestTestClient.http2(port)) {
       assertThat(other.get("/docs/swagger-ui.css").status()).isEqualTo(200);
+    }
+  }
+
+  @Test
+  void anonymousHealthChecksShareOneRun() throws IOException {
+    var raw = connect().startHttp2(65_535);
+    stubs.hang(MemberContract.GET_NODE);
+    var calls = new AtomicInteger();
+    Handler<DeliveryContext<Object>> counter =
+        delivery -> {
+          calls.addAndGet(delivery.message().address().startsWith(MemberContract.GET_NODE.address()) ? 1 : 0);
+          delivery.next();
+        };
+    vertx.eventBus().addOutboundInterceptor(counter);
+    for (int i = 0; i < 50; i++) {
+      raw.request("GET", "/readyz", true, "authorization", "Bearer");
+    }
+
+    for (int i = 0; i < 50; i++) {
+      raw.awaitFrame(RawHttpClient.HEADERS);
+    }
+    vertx.eventBus().removeOutboundInterceptor(counter);
+    assertThat(calls.get()).isBetween(1, 5);
+  }
+
+  @Test
+  void abandonedRequestsOfACredentialAreLimited() throws IOException {
+    var pending = Promise.<AggregateResult>promise();
+    var cancelled = new AtomicInteger();
+    var started = new AtomicInteger();
+    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    bus.subscribe(AnalyticsContract.QUERY_ABANDONED, _ -> cancelled.incrementAndGet());
+    bus.handle(AnalyticsContract.AGGREGATE, _ -> {
+      started.incrementAndGet();
+      return pending.future();
+    });
+    bus.registered().await();
+    int limit = AbandonedRequestLimiter.MAX_PER_CREDENTIAL;
+    var raw = connect().startHttp2(65_535);
+    for (int i = 0; i < limit; i++) {
+      raw.request("GET", "/aggregate?metric=m", true);
+    }
+    await().until(() -> started.get() == limit);
+
+    raw.close();
+
+    await().until(() -> cancelled.get() == limit);
+    assertThat(client.get("/admin/scan").status()).isEqualTo(503);
+    assertThat(client.call("GET", "/admin/scan", null, "Authorization", "Bearer other").status())
+        .isEqualTo(200);
+    pending.fail(KintsugiException.of(FailureCode.CANCELLED, "Cancelled"));
+    await().until(() -> client.get("/admin/scan").status() == 200);
+  }
+
+  @Test
+  void jsonIsLimitedWhileItIsParsed() {
+    for (var body :
+        List.of("{\"a\":[" + "{},".repeat(300_000) + "1]}", "{\"" + "a".repeat(40_000) + "\":1}")) {
+      var response = client.call("POST", "/admin/heal/request", body);
+      assertThat(response.status()).isEqualTo(400);
+      assertThat(response.json().getString("message")).startsWith("The body is too complex");
+    }
+  }
+
+  @Test
+  void manyInvalidElementsGiveASmallResponse() {
+    var rule = "{\"id\":1,\"enabled\":1,\"prefix\":1,\"x\":1}";
+    long t = System.nanoTime();
+    var response =
+        client.call("PUT", "/admin/policy/retention", "{\"rules\":[" + (rule + ",").repeat(9_000) + "{}]}");
+    System.out.println("ZZ " + (System.nanoTime() - t) / 1000000 + response.response().body().substring(0, 300));
+    assertThat(response.status()).isEqualTo(400);
+    assertThat(response.response().body()).hasSizeLessThan(20_000);
+  }
+
+  @Test
+  void malformedAnonymousRequestsAreNotLogged() throws IOException {
+    var heads =
+        List.of(
+            "GET / HTTP/1.1\r\n",
+            "GET / HTTP/1.1\r\nHost: a b:x\r\n",
+            "GET * HTTP/1.1\r\nHost: localhost\r\n",
+            "GET ?a HTTP/1.1\r\nHost: localhost\r\n",
+            "CONNECT a:1" + HOST,
+            "BREW /livez" + HOST,
+            "GET /ui/%00.js" + HOST,
+            "GET /ui/" + "a".repeat(1_000) + ".js" + HOST,
+            "GET /ui/webjars/" + "a".repeat(1_000) + ".js" + HOST,
+            "GET /" + HOST + "Range: bytes=99999999999999999999-\r\n",
+            "GET /" + HOST + "Range: bytes=9999999-1\r\n",
+            "GET /" + HOST + "If-Modified-Since: x\r\nAccept: a/b;q=x,;\r\nContent-Type: ;;=\r\n",
+            "GET /livez" + HOST + "Cookie: =;\"\r\nOrigin: ::\r\nExpect: x\r\n",
+            "GET /livez" + HOST + "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAT_____\r\n",
+            "GET /livez" + HOST + "Connection: Upgrade\r\nUpgrade: websocket\r\n",
+            "GET /eventbus/websocket" + HOST + "Connection: Upgrade\r\nUpgrade: websocket\r\n",
+            "POST /eventbus/0/s/xhr" + HOST,
+            "GET /docs/..%2f" + HOST);
+    try (var log = LogCapture.ofAllLoggers()) {
+      for (var head : heads) {
+        var raw = connect().send(head + "Authorization: Bearer\r\n\r\n");
+        try {
+          assertThat(raw.receiveHead()).as(head).doesNotContain(" 500 ");
+        } catch (EOFException _) {
+          // Closing the connection is a valid response to these requests.
+        }
+      }
+      var raw = connect().startHttp2(65_535);
+      raw.request("CONNECT", "", true);
+      raw.request("GET", "x", true);
+      raw.request("GET", "/livez", true, "content-length", "x");
+      raw.request("GET", "/livez", true, "host", "other");
+      raw.send(RawHttpClient.frame(RawHttpClient.DATA, 0, 99, Buffer.buffer("x")));
+      await().until(raw::isClosed);
+      assertThat(log.all()).filteredOn(line -> !line.getString("level").matches("(?i)debug|trace")).isEmpty();
     }
   }
 

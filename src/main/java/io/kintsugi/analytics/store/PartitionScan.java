@@ -28,10 +28,12 @@ final class PartitionScan {
 
   private final String schema;
   private final AggregateQuery query;
+  private final QueryCancellation cancellation;
   private final List<String> parameters = new ArrayList<>();
   private final String selection;
 
-  PartitionScan(String schema, AggregateQuery query) {
+  PartitionScan(String schema, AggregateQuery query, QueryCancellation cancellation) {
+    this.cancellation = cancellation;
     this.schema = schema;
     this.query = query;
     selection =
@@ -115,6 +117,7 @@ final class PartitionScan {
     try (var statement = prepare(connection, cells);
         var rows = statement.executeQuery()) {
       while (rows.next()) {
+        cancellation.check();
         builder.add(
             requireNonNull(labels.get(rows.getInt(1))),
             rows.getLong(2),
@@ -129,7 +132,9 @@ final class PartitionScan {
   }
 
   private PreparedStatement prepare(Connection connection, String sql) throws SQLException {
+    cancellation.check();
     var statement = connection.prepareStatement(selection + sql);
+    cancellation.watch(statement);
     for (int i = 0; i < parameters.size(); i++) {
       statement.setString(i + 1, parameters.get(i));
     }

@@ -6,6 +6,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import io.kintsugi.core.bus.Topic;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API of the analytics control, which routes writes and queries to the workers.
@@ -27,6 +28,10 @@ public final class AnalyticsContract {
 
   public static final RpcMethod<AggregateQuery, AggregateResult> AGGREGATE =
       new RpcMethod<>("analytics.call.aggregate.v1", AggregateQuery.class, AggregateResult.class);
+
+  /// Tells the workers that nobody waits for the result of a query.
+  public static final Topic<QueryAbandoned> QUERY_ABANDONED =
+      new Topic<>("analytics.event.query-abandoned.v1", QueryAbandoned.class);
 
   /// Returns the newest sample of each series that users have stored.
   public static final RpcMethod<LatestQuery, LatestSamples> GET_LATEST_SAMPLES =
@@ -105,18 +110,31 @@ public final class AnalyticsContract {
   /// @param windowMillis the length of a window, or 0 for none
   /// @param stepMillis the distance between windows, of which `windowMillis` is a multiple
   /// @param percentiles whether to compute them, which across partitions only a worker can do
+  /// @param id names the query in [#QUERY_ABANDONED], or is null
   public record AggregateQuery(
       SampleFilter filter,
       List<String> groupBy,
       long windowMillis,
       long stepMillis,
-      boolean percentiles) {
+      boolean percentiles,
+      @Nullable String id) {
     public static final List<String> EACH_SERIES = List.of("*");
 
     public AggregateQuery {
       groupBy = List.copyOf(groupBy);
     }
+
+    public AggregateQuery(
+        SampleFilter filter, List<String> groupBy, long windowMillis, long stepMillis, boolean percentiles) {
+      this(filter, groupBy, windowMillis, stepMillis, percentiles, null);
+    }
+
+    public AggregateQuery withId(String queryId) {
+      return new AggregateQuery(filter, groupBy, windowMillis, stepMillis, percentiles, queryId);
+    }
   }
+
+  public record QueryAbandoned(String id) {}
 
   /// Statistics of some samples. All are 0 if there are none, as are percentiles not asked for.
   public record Summary(

@@ -27,6 +27,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.UUID;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.contract.analytics.AnalyticsContract.QueryAbandoned;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints that aggregate samples.
@@ -63,11 +66,20 @@ public final class AggregateResource {
 
   private Future<RestResponse> aggregate(RestRequest httpRequest) {
     var request = httpRequest.query(this::readAggregate);
-    return env.bus()
-        .request(AnalyticsContract.AGGREGATE, request.query())
+    return run(httpRequest, AnalyticsContract.AGGREGATE, request.query())
         .compose(result ->
             env.compute(
                 () -> RestResponse.text("application/json", toJson(request, result).encode())));
+  }
+
+  /// Runs a query, and cancels it if the client leaves.
+  private Future<AggregateResult> run(
+      RestRequest request, RpcMethod<AggregateQuery, AggregateResult> method, AggregateQuery query) {
+    var id = UUID.randomUUID().toString();
+    var result = env.bus().request(method, query.withId(id));
+    request.onAbandoned(
+        () -> env.bus().publish(AnalyticsContract.QUERY_ABANDONED, new QueryAbandoned(id)));
+    return result;
   }
 
   private Request readAggregate(JsonFieldReader fields) {
@@ -264,8 +276,7 @@ public final class AggregateResource {
 
   private Future<RestResponse> average(RestRequest request) {
     var all = SampleFilter.of(null, 0, SampleParser.END_OF_TIME_MILLIS, Map.of());
-    return env.bus()
-        .request(AnalyticsContract.AGGREGATE, new AggregateQuery(all, List.of(), 0, 0, false))
+    return run(request, AnalyticsContract.AGGREGATE, new AggregateQuery(all, List.of(), 0, 0, false))
         .map(result -> {
           var summary = result.aggregates().total().summary();
           if (!IngestResource.isProtobuf(request.header("Accept"))) {
@@ -288,8 +299,7 @@ public final class AggregateResource {
   private Future<RestResponse> compute(RestRequest httpRequest) {
     var request = httpRequest.body(this::readCompute);
     long startNanos = env.nanos();
-    return env.bus()
-        .request(AnalyticsWorkerContract.COMPUTE, request.query())
+    return run(httpRequest, AnalyticsWorkerContract.COMPUTE, request.query())
         .map(result -> {
           var summary = result.aggregates().total().summary();
           return new RestResponse.RawJson(

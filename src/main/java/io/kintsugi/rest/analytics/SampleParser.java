@@ -23,6 +23,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.commons.compress.compressors.snappy.SnappyCompressorInputStream;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.WireFormat;
 import org.jspecify.annotations.Nullable;
 
 /// Parses and validates the bodies that carry samples. Every method throws INVALID_REQUEST for one
@@ -35,6 +37,13 @@ final class SampleParser {
   private static final int MAX_TAGS = 32;
   private static final int MAX_TAG_LENGTH = 256;
   private static final int MAX_UNCOMPRESSED_BYTES = 8 << 20;
+
+  /// Protobuf has no limit on the number of elements, and two bytes can become an object of fifty.
+  /// This admits a series with [#MAX_SAMPLES] samples.
+  private static final int MAX_MESSAGE_BYTES = 256 << 10;
+
+  private static final int SERIES_TAG =
+      RemoteWriteRequest.SERIES_FIELD_NUMBER << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
   private static final int SNAPPY_WINDOW_BYTES = 1 << 16;
 
   /// Keeps every sum finite.
@@ -56,7 +65,7 @@ final class SampleParser {
 
   /// Parses one sample, or a batch under `metrics`.
   List<Sample> parseMetrics(Buffer body) {
-    var json = JsonBodyParser.parse(body).getMap();
+    var json = JsonBodyParser.parseBatch(body).getMap();
     if (!json.containsKey("metrics")) {
       return requireValid(List.of(sample(json, "", "key", "tags")));
     }
@@ -84,6 +93,9 @@ final class SampleParser {
   }
 
   List<Sample> parseProtobufInsert(Buffer body) {
+    if (body.length() > MAX_MESSAGE_BYTES) {
+      throw invalid("body", "must be at most 256 KiB");
+    }
     InsertRequest request;
     try {
       request = InsertRequest.parseFrom(body.getBytes());
@@ -102,34 +114,52 @@ final class SampleParser {
   /// Parses Prometheus remote write 1.0. It skips values that are not finite, which Prometheus
   /// sends as staleness markers, and replaces the colons of recording rules with dots.
   List<Sample> parseRemoteWrite(Buffer body) {
-    RemoteWriteRequest request;
     try (var in =
         new SnappyCompressorInputStream(
             new ByteArrayInputStream(body.getBytes()), SNAPPY_WINDOW_BYTES)) {
       if (in.getSize() > MAX_UNCOMPRESSED_BYTES) {
         throw invalid("body", "must be at most 8 MiB when uncompressed");
       }
-      request = RemoteWriteRequest.parseFrom(in.readNBytes(MAX_UNCOMPRESSED_BYTES));
+      return requireValid(
+          readSeries(CodedInputStream.newInstance(in.readNBytes(MAX_UNCOMPRESSED_BYTES))));
     } catch (IOException | IllegalArgumentException _) {
       throw invalid("body", "must be a Snappy-compressed remote write 1.0 message");
     }
+  }
+
+  /// Parses one series at a time, so that the limits apply before the whole message is in memory.
+  private List<Sample> readSeries(CodedInputStream message) throws IOException {
     var samples = new ArrayList<Sample>();
-    for (var series : request.getSeriesList()) {
-      var labels = new HashMap<String, String>();
-      series.getLabelsList().forEach(label -> labels.put(label.getName(), label.getValue()));
-      var name = requireNonNullElse(labels.remove(AnalyticsContract.KEY_LABEL), "");
-      var key = key(AnalyticsContract.KEY_LABEL, name.replace(':', '.'));
-      var tags = tags("labels", labels);
-      for (var point : series.getPointsList()) {
-        if (Math.abs(point.getValue()) <= MAX_MAGNITUDE) {
-          samples.add(new Sample(key, point.getValue(), time(point.getTimestampMillis()), tags));
-        }
+    int seriesCount = 0;
+    for (int tag = message.readTag(); tag != 0; tag = message.readTag()) {
+      if (tag != SERIES_TAG) {
+        message.skipField(tag);
+        continue;
+      }
+      var bytes = message.readByteArray();
+      if (bytes.length > MAX_MESSAGE_BYTES) {
+        throw invalid("body", "must have series of at most 256 KiB");
+      }
+      addSamples(RemoteWriteRequest.TimeSeries.parseFrom(bytes), samples);
+      // Series with only an exemplar or a staleness marker yield no sample.
+      if (samples.size() > MAX_SAMPLES || ++seriesCount > 2 * MAX_SAMPLES) {
+        throw invalid("body", "must have at most " + MAX_SAMPLES + " samples");
       }
     }
-    if (samples.size() > MAX_SAMPLES) {
-      throw invalid("body", "must have at most " + MAX_SAMPLES + " samples");
+    return samples;
+  }
+
+  private void addSamples(RemoteWriteRequest.TimeSeries series, List<Sample> samples) {
+    var labels = new HashMap<String, String>();
+    series.getLabelsList().forEach(label -> labels.put(label.getName(), label.getValue()));
+    var name = requireNonNullElse(labels.remove(AnalyticsContract.KEY_LABEL), "");
+    var key = key(AnalyticsContract.KEY_LABEL, name.replace(':', '.'));
+    var tags = tags("labels", labels);
+    for (var point : series.getPointsList()) {
+      if (Math.abs(point.getValue()) <= MAX_MAGNITUDE) {
+        samples.add(new Sample(key, point.getValue(), time(point.getTimestampMillis()), tags));
+      }
     }
-    return requireValid(samples);
   }
 
   /// The methods below record an error and return a placeholder, which this check keeps from being

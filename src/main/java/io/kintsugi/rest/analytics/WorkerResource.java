@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import io.kintsugi.rest.support.AnonymousCheck;
 import java.util.TreeMap;
 
 /// REST endpoints for the health and membership of the analytics workers.
@@ -41,7 +42,7 @@ public final class WorkerResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/health", this::health),
+        RestRoute.get("/health", new AnonymousCheck(env, this::health)),
         RestRoute.get("/api/v1/analytics/workers", _ -> workers().map(WorkerResource::list)),
         RestRoute.delete("/api/v1/analytics/workers/{id}", this::remove));
   }

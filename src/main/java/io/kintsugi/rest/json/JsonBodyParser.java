@@ -13,6 +13,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Map;
+import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import org.jspecify.annotations.Nullable;
 
 /// Parses a request body as a single JSON object, rejecting duplicate fields and trailing data.
@@ -21,26 +22,53 @@ public final class JsonBodyParser {
 
   private static final int MAX_DEPTH = 32;
   private static final int MAX_QUOTED_LENGTH = 64;
-  private static final JsonMapper MAPPER =
-      JsonMapper.builder(
-              JsonFactory.builder()
-                  .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
-                  .streamReadConstraints(
-                      StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
-                  .build())
-          .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-          .build();
+  private static final int MAX_NAME_LENGTH = 256;
+
+  /// Every token becomes an object of up to 30 times its size, and most are then validated on the
+  /// event loop. The limit admits 1,000 retention rules with ten tags each.
+  private static final JsonMapper MAPPER = mapper(100_000);
+
+  /// Admits 10,000 samples with 32 tags each.
+  private static final JsonMapper BATCH_MAPPER = mapper(800_000);
 
   private JsonBodyParser() {}
 
+  private static JsonMapper mapper(long maxTokens) {
+    return JsonMapper.builder(
+            JsonFactory.builder()
+                .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                .streamReadConstraints(
+                    StreamReadConstraints.builder()
+                        .maxNestingDepth(MAX_DEPTH)
+                        .maxNameLength(MAX_NAME_LENGTH)
+                        .maxTokenCount(maxTokens)
+                        .build())
+                .build())
+        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+        .build();
+  }
+
   /// Treats an empty body as an empty object. Throws INVALID_REQUEST for malformed input.
   public static JsonObject parse(Buffer body) {
+    return parse(body, MAPPER);
+  }
+
+  /// Like [#parse], for a large batch. Must not run on an event loop.
+  public static JsonObject parseBatch(Buffer body) {
+    return parse(body, BATCH_MAPPER);
+  }
+
+  private static JsonObject parse(Buffer body, JsonMapper mapper) {
     if (body.length() == 0) {
       return new JsonObject();
     }
     Object tree;
     try {
-      tree = wrap(MAPPER.readValue(body.getBytes(), Object.class));
+      tree = wrap(mapper.readValue(body.getBytes(), Object.class));
+    } catch (StreamConstraintsException e) {
+      // Jackson appends the name of its setting.
+      var limit = e.getOriginalMessage().replaceAll(", from `[^`]*`", "");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is too complex: " + limit);
     } catch (JsonProcessingException e) {
       throw syntaxError(e);
     } catch (IOException e) {

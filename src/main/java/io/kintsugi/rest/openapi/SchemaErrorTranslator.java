@@ -25,6 +25,9 @@ final class SchemaErrorTranslator {
           "array", "a list",
           "object", "an object");
 
+  /// Far more than a response lists.
+  private static final int MAX_ERRORS = 1_000;
+
   private final JsonObject rootSchema;
   private final JsonObject rootValue;
   private final String memberNoun;
@@ -38,7 +41,7 @@ final class SchemaErrorTranslator {
 
   /// Returns at least one message.
   Map<String, String> translate(OutputUnit result) {
-    Objects.requireNonNullElse(result.getErrors(), List.<OutputUnit>of()).forEach(this::add);
+    Objects.requireNonNullElse(result.getErrors(), List.<OutputUnit>of()).stream().limit(MAX_ERRORS).forEach(this::add);
     return byField.isEmpty() ? Map.of("body", "does not match its schema") : byField;
   }
 

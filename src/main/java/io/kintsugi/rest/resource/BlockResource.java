@@ -85,7 +85,7 @@ public final class BlockResource {
           .map(info -> new RestResponse.Bytes(RestResponse.OK, null, headers(info)));
     }
     return blocks
-        .get(cid)
+        .get(cid, httpRequest::onAbandoned)
         .map(block -> {
           var headers = headers(block.info());
           if (block.cachedAt() != null) {

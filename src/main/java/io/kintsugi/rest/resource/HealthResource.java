@@ -52,6 +52,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import io.kintsugi.rest.support.AnonymousCheck;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for node health, liveness and readiness. Components are queried in parallel with
@@ -91,9 +92,9 @@ public final class HealthResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/status/health", _ -> status()),
-        RestRoute.get("/api/v1/health", this::components),
+        RestRoute.get("/api/v1/health", new AnonymousCheck(env, this::components)),
         RestRoute.get("/livez", _ -> alive()),
-        RestRoute.get("/readyz", _ -> ready()));
+        RestRoute.get("/readyz", new AnonymousCheck(env, _ -> ready())));
   }
 
   private Future<RestResponse> status() {

@@ -45,7 +45,7 @@ public final class BlockMemoryLimiter {
       return;
     }
     var permit = limiter.acquire(cost);
-    context.addEndHandler(_ -> limiter.cancel(permit));
+    RestRequest.onFinished(context, () -> limiter.cancel(permit));
     if (permit.succeeded()) {
       context.next();
       return;

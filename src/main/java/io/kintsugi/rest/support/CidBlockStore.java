@@ -29,6 +29,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Content-addressed block store. Each block is an object in a system bucket, keyed by its CID, so
@@ -79,7 +80,7 @@ public final class CidBlockStore {
   /// Stores a block unless it can be read back from its shards. Idempotent; storing a lost or
   /// corrupt block again repairs it. A copy in the offline cache does not count as stored.
   public Future<PutResult> put(Cid cid, Buffer bytes) {
-    return get(cid)
+    return get(cid, _ -> {})
         .map(block ->
             block.cachedAt() == null ? Optional.of(block.info()) : Optional.<BlockInfo>empty())
         .recover(cause ->
@@ -148,10 +149,12 @@ public final class CidBlockStore {
   }
 
   /// Reads a block. Fails with NOT_FOUND, or with CORRUPT if the content does not match the CID.
-  public Future<Block> get(Cid cid) {
+  ///
+  /// @param onAbandoned registers a task that stops the read
+  public Future<Block> get(Cid cid, Consumer<Runnable> onAbandoned) {
     return find(cid)
         .compose(info ->
-            read(info)
+            read(info, onAbandoned)
                 .compose(block ->
                     computeCid(block.bytes())
                         .compose(found ->
@@ -167,7 +170,7 @@ public final class CidBlockStore {
         Map.of("cid", cid.toBase32(), "found", found.toBase32(), "hint", "Upload the block again"));
   }
 
-  private Future<Block> read(BlockInfo info) {
+  private Future<Block> read(BlockInfo info, Consumer<Runnable> onAbandoned) {
     var cid = info.cid();
     var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     source.pause();
@@ -176,16 +179,22 @@ public final class CidBlockStore {
         .request(ObjectContract.GET_OBJECT, request)
         .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
         .compose(
-            reading -> readAll(source).map(bytes -> new Block(info, bytes, reading.cachedAt())))
+            reading -> readAll(source, onAbandoned).map(bytes -> new Block(info, bytes, reading.cachedAt())))
         .recover(cause -> Future.failedFuture(mapNotFound(cid, cause)));
   }
 
-  private static Future<Buffer> readAll(ByteStreamSource source) {
+  private static Future<Buffer> readAll(ByteStreamSource source, Consumer<Runnable> onAbandoned) {
     var content = Buffer.buffer();
     Promise<Buffer> done = Promise.promise();
     source.exceptionHandler(done::tryFail);
     source.endHandler(_ -> done.tryComplete(content));
     source.handler(content::appendBuffer);
+    onAbandoned.accept(() -> {
+      var failure = KintsugiException.of(FailureCode.CANCELLED, "The client disconnected");
+      if (done.tryFail(failure)) {
+        source.cancel(failure);
+      }
+    });
     source.resume();
     return done.future();
   }

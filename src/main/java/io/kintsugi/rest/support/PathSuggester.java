@@ -9,7 +9,7 @@ import java.util.List;
 @Pure
 public final class PathSuggester {
   private static final int MAX_SUGGESTIONS = 3;
-  private static final int MAX_PATH_LENGTH = 200;
+  private static final int MAX_PATH_LENGTH = 64;
 
   private record Candidate(String path, int distance) {}
 

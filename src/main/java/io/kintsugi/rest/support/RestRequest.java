@@ -21,6 +21,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
+import io.vertx.core.Future;
 import org.slf4j.LoggerFactory;
 
 /// A request whose path, query and body conform to its operation in the OpenAPI document.
@@ -30,6 +31,9 @@ public final class RestRequest {
 
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
+
+  /// The key under which the routing context holds the result of the handler.
+  public static final String HANDLER_KEY = "handler";
 
   private static final Logger LOG = LoggerFactory.getLogger(RestRequest.class);
 
@@ -167,6 +171,29 @@ public final class RestRequest {
   /// Returns the paused body stream. Must be called before the handler yields to the event loop.
   public HttpServerRequest bodyStream() {
     return http().pause();
+  }
+
+  /// Runs the task if the client leaves before the response has ended.
+  public void onAbandoned(Runnable task) {
+    if (context == null) {
+      return;
+    }
+    if (context.response().closed()) {
+      task.run();
+      return;
+    }
+    context.addEndHandler(ended -> {
+      if (ended.failed()) {
+        task.run();
+      }
+    });
+  }
+
+  /// Runs the task when the response has ended or the client has left, and the handler no longer
+  /// uses the request's memory.
+  public static void onFinished(RoutingContext context, Runnable task) {
+    context.addEndHandler(_ ->
+        context.<Future<?>>data().getOrDefault(HANDLER_KEY, Future.succeededFuture()).onComplete(_ -> task.run()));
   }
 
   public boolean isHead() {
