@@ -113,6 +113,7 @@ components:
         version: {type: integer, minimum: 0, description: Equivalent to If-Match}
         rules:
           type: array
+          maxItems: 1000
           description: Apply to every bucket that has no rules of its own
           items: {$ref: "#/components/schemas/RetentionRule"}
         finished_tasks:
@@ -133,7 +134,7 @@ components:
       type: object
       properties:
         version: {type: integer, minimum: 0, description: Equivalent to If-Match}
-        rules: {type: array, items: {$ref: "#/components/schemas/RetentionRule"}}
+        rules: {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/RetentionRule"}}
       additionalProperties: false
 
     RetentionRule:

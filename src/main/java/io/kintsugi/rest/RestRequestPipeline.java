@@ -43,6 +43,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
+import io.netty.handler.codec.http.HttpResponseStatus;
 import org.slf4j.LoggerFactory;
 
 /// The stages shared by all REST requests: request id, access check, validation, auditing, dispatch
@@ -364,6 +365,13 @@ final class RestRequestPipeline {
       case BAD_REQUEST -> fail(context, BADLY_ENCODED);
       default -> {
         var cause = context.failure();
+        int status = context.statusCode();
+        // The router and the handler of static files reject some requests with a bare status.
+          if (status > BAD_REQUEST && status < SERVER_ERROR) {
+            var code = status == NOT_FOUND ? RestErrorCode.NOT_FOUND : RestErrorCode.INVALID_REQUEST;
+            fail(context, ErrorResponse.of(status, code, HttpResponseStatus.valueOf(status).reasonPhrase()));
+            return;
+          }
         var thrown = cause == null ? new IllegalStateException("router") : cause;
         if (!context.request().isEnded() && isClientDisconnect(thrown)) {
           failAndClose(
