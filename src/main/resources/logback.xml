@@ -4,6 +4,7 @@
     <target>System.err</target>
     <encoder><pattern>%d{ISO8601} %-5level %logger{0} %msg%n</pattern></encoder>
   </appender>
+  <turboFilter class="io.kintsugi.core.diagnostics.LibraryLogFilter"/>
   <root level="info"><appender-ref ref="console"/></root>
   <logger name="io.netty" level="warn"/>
   <!-- At lower levels, the router logs URLs, which may contain credentials. -->

@@ -106,6 +106,7 @@ class ArchitectureTest {
           "Cid.PREFIX",
           "CipherStream.EMPTY",
           "CliTrainingRun.RESPONSE",
+          "ConnectionLimiter.TRACKER",
           "Crc64Nvme.TABLES",
           "DestinationPolicy.NAT64_LINK_LOCAL",
           "FastCdcChunker.GEAR",

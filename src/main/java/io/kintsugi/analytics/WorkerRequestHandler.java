@@ -4,7 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.analytics.raft.ReplicaSet;
 import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.analytics.store.QueryCancellation;
 import io.kintsugi.analytics.store.SampleDatabase;
+import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
@@ -24,7 +26,9 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
@@ -32,10 +36,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
-import java.time.Duration;
-import java.util.HashMap;
-import io.kintsugi.analytics.store.QueryCancellation;
-import io.kintsugi.contract.analytics.AnalyticsContract;
 import org.slf4j.LoggerFactory;
 
 /// Serves a worker's writes and queries.
@@ -80,7 +80,11 @@ final class WorkerRequestHandler {
         request -> writePool.run(() -> check(request)));
     bus.handle(
         AnalyticsWorkerContract.QUERY_PARTITION.at(member),
-        request -> query(List.of(request.partition()), request.query(), AnalyticsWorkerContract.QUERY_PARTITION.timeoutMillis()));
+        request ->
+            query(
+                List.of(request.partition()),
+                request.query(),
+                AnalyticsWorkerContract.QUERY_PARTITION.timeoutMillis()));
     bus.subscribe(AnalyticsContract.QUERY_ABANDONED, event -> cancel(event.id()));
     bus.handle(
         AnalyticsWorkerContract.EXPORT_PARTITION.at(member),
@@ -147,7 +151,8 @@ final class WorkerRequestHandler {
                     .filter(ReplicaStatus::leads)
                     .map(ReplicaStatus::partition)
                     .toList(),
-                query, AnalyticsWorkerContract.COMPUTE.timeoutMillis()));
+                query,
+                AnalyticsWorkerContract.COMPUTE.timeoutMillis()));
   }
 
   /// @param timeoutMillis how long the caller waits; the query is cancelled after that

@@ -7,6 +7,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.rest.json.ErrorResponse;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -23,6 +24,7 @@ import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.MonitoredRequest;
+import io.netty.handler.codec.http.HttpResponseStatus;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VertxException;
@@ -43,7 +45,6 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import io.netty.handler.codec.http.HttpResponseStatus;
 import org.slf4j.LoggerFactory;
 
 /// The stages shared by all REST requests: request id, access check, validation, auditing, dispatch
@@ -82,13 +83,20 @@ final class RestRequestPipeline {
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
   private final ConnectionLimiter connections;
-  private final AbandonedRequestLimiter abandoned = new AbandonedRequestLimiter();
+  private final AbandonedRequestLimiter abandonedRequests = new AbandonedRequestLimiter();
+
+  /// Separate, so that an anonymous client cannot hide the failures of other requests.
+  private final LogThrottle anonymousLog;
+
+  private final LogThrottle authenticatedLog;
 
   RestRequestPipeline(
       RuntimeEnvironment env, RestAccessControl accessControl, ConnectionLimiter connections) {
     this.env = env;
     this.accessControl = accessControl;
     this.connections = connections;
+    anonymousLog = new LogThrottle(LOG, env::nanos);
+    authenticatedLog = new LogThrottle(LOG, env::nanos);
   }
 
   void onRequestStart(RoutingContext context) {
@@ -254,9 +262,10 @@ final class RestRequestPipeline {
       holdBody(context);
     }
     var handled =
-        abandoned.run(
+        abandonedRequests.run(
             request,
-            () -> accessControl.runAudited(context, operation, () -> invokeHandler(route, request)));
+            () ->
+                accessControl.runAudited(context, operation, () -> invokeHandler(route, request)));
     context.put(RestRequest.HANDLER_KEY, handled);
     handled
         .onSuccess(reply -> send(context, reply))
@@ -302,10 +311,15 @@ final class RestRequestPipeline {
       return BADLY_ENCODED;
     }
     var response = ErrorResponse.of(cause);
-    if (response.status() >= SERVER_ERROR) {
+    boolean abandoned =
+        context.response().closed() && KintsugiException.from(cause).is(FailureCode.CANCELLED);
+    var throttle = context.get(RestRequest.PRINCIPAL_KEY) == null ? anonymousLog : authenticatedLog;
+    if (response.status() >= SERVER_ERROR && !abandoned && throttle.tryAcquire()) {
       var event = response.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
       for (var entry : logContext.entrySet()) {
-        event = event.addKeyValue(entry.getKey(), TokenRedactor.redact(entry.getValue()));
+        event =
+            event.addKeyValue(
+                entry.getKey(), LogThrottle.truncate(TokenRedactor.redact(entry.getValue())));
       }
       var failure = KintsugiException.from(cause);
       event
@@ -314,9 +328,9 @@ final class RestRequestPipeline {
           .log(
               "request failed method={} path={} status={} error={}",
               context.request().method(),
-              TokenRedactor.redact(context.request().path()),
+              LogThrottle.truncate(TokenRedactor.redact(context.request().path())),
               response.status(),
-              TokenRedactor.redact(failure.text()));
+              LogThrottle.truncate(TokenRedactor.redact(failure.text())));
     }
     return response;
   }
@@ -367,11 +381,13 @@ final class RestRequestPipeline {
         var cause = context.failure();
         int status = context.statusCode();
         // The router and the handler of static files reject some requests with a bare status.
-          if (status > BAD_REQUEST && status < SERVER_ERROR) {
-            var code = status == NOT_FOUND ? RestErrorCode.NOT_FOUND : RestErrorCode.INVALID_REQUEST;
-            fail(context, ErrorResponse.of(status, code, HttpResponseStatus.valueOf(status).reasonPhrase()));
-            return;
-          }
+        if (status > BAD_REQUEST && status < SERVER_ERROR) {
+          var code = status == NOT_FOUND ? RestErrorCode.NOT_FOUND : RestErrorCode.INVALID_REQUEST;
+          fail(
+              context,
+              ErrorResponse.of(status, code, HttpResponseStatus.valueOf(status).reasonPhrase()));
+          return;
+        }
         var thrown = cause == null ? new IllegalStateException("router") : cause;
         if (!context.request().isEnded() && isClientDisconnect(thrown)) {
           failAndClose(
@@ -389,7 +405,9 @@ final class RestRequestPipeline {
     var response = context.response();
     if (reply instanceof RestResponse.Upgraded || response.ended() || response.closed()) {
       if (reply instanceof RestResponse.Stream stream) {
-        stream.bytes().cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+        stream
+            .bytes()
+            .cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
       }
       return;
     }

@@ -106,7 +106,8 @@ final class RetentionSweep {
     var sweep = new RetentionSweep(env, true, 0, () -> {});
     var bucket = change.bucket();
     // Nobody receives the report after the caller's timeout.
-    var timeout = env.after(Duration.ofMillis(RetentionContract.DRY_RUN.timeoutMillis()), sweep::cancel);
+    var timeout =
+        env.after(Duration.ofMillis(RetentionContract.DRY_RUN.timeoutMillis()), sweep::cancel);
     return env.bus()
         .request(RetentionContract.PREVIEW_RETENTION_POLICY, change)
         .compose(policy ->

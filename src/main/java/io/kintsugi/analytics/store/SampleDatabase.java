@@ -79,12 +79,15 @@ public final class SampleDatabase implements AutoCloseable {
   }
 
   /// Runs a query on one consistent view of the given partitions.
-  public Aggregates aggregate(List<Integer> selected, AggregateQuery query, QueryCancellation cancellation) throws SQLException {
+  public Aggregates aggregate(
+      List<Integer> selected, AggregateQuery query, QueryCancellation cancellation)
+      throws SQLException {
     var builder = new AggregateBuilder(query);
     try (var connection = root.duplicate()) {
       connection.setAutoCommit(false);
       for (int partition : selected) {
-        new PartitionScan(PartitionTables.schemaOf(partition), query, cancellation).run(connection, builder);
+        new PartitionScan(PartitionTables.schemaOf(partition), query, cancellation)
+            .run(connection, builder);
       }
     } catch (SQLException e) {
       // DuckDB reports an interruption like any other failure.

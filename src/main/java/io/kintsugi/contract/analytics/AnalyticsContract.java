@@ -3,10 +3,10 @@ package io.kintsugi.contract.analytics;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import io.kintsugi.core.bus.Topic;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API of the analytics control, which routes writes and queries to the workers.
@@ -125,7 +125,11 @@ public final class AnalyticsContract {
     }
 
     public AggregateQuery(
-        SampleFilter filter, List<String> groupBy, long windowMillis, long stepMillis, boolean percentiles) {
+        SampleFilter filter,
+        List<String> groupBy,
+        long windowMillis,
+        long stepMillis,
+        boolean percentiles) {
       this(filter, groupBy, windowMillis, stepMillis, percentiles, null);
     }
 

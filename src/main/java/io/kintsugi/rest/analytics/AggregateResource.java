@@ -6,10 +6,12 @@ import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
+import io.kintsugi.contract.analytics.AnalyticsContract.QueryAbandoned;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.proto.AnalyticsProto.AnalyticsResponse;
 import io.kintsugi.rest.json.JsonBodyParser;
 import io.kintsugi.rest.json.JsonFieldReader;
@@ -26,10 +28,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 import java.util.UUID;
-import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.contract.analytics.AnalyticsContract.QueryAbandoned;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints that aggregate samples.
@@ -74,7 +74,9 @@ public final class AggregateResource {
 
   /// Runs a query, and cancels it if the client leaves.
   private Future<AggregateResult> run(
-      RestRequest request, RpcMethod<AggregateQuery, AggregateResult> method, AggregateQuery query) {
+      RestRequest request,
+      RpcMethod<AggregateQuery, AggregateResult> method,
+      AggregateQuery query) {
     var id = UUID.randomUUID().toString();
     var result = env.bus().request(method, query.withId(id));
     request.onAbandoned(
@@ -276,7 +278,8 @@ public final class AggregateResource {
 
   private Future<RestResponse> average(RestRequest request) {
     var all = SampleFilter.of(null, 0, SampleParser.END_OF_TIME_MILLIS, Map.of());
-    return run(request, AnalyticsContract.AGGREGATE, new AggregateQuery(all, List.of(), 0, 0, false))
+    return run(
+            request, AnalyticsContract.AGGREGATE, new AggregateQuery(all, List.of(), 0, 0, false))
         .map(result -> {
           var summary = result.aggregates().total().summary();
           if (!IngestResource.isProtobuf(request.header("Accept"))) {

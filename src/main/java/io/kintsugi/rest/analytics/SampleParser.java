@@ -2,7 +2,9 @@ package io.kintsugi.rest.analytics;
 
 import static java.util.Objects.requireNonNullElse;
 
+import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.WireFormat;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.core.FailureCode;
@@ -23,8 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.commons.compress.compressors.snappy.SnappyCompressorInputStream;
-import com.google.protobuf.CodedInputStream;
-import com.google.protobuf.WireFormat;
 import org.jspecify.annotations.Nullable;
 
 /// Parses and validates the bodies that carry samples. Every method throws INVALID_REQUEST for one

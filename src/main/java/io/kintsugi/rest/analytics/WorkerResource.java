@@ -12,6 +12,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.WorkerList;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.ResponseEnvelope;
+import io.kintsugi.rest.support.AnonymousCheck;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -24,7 +25,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import io.kintsugi.rest.support.AnonymousCheck;
 import java.util.TreeMap;
 
 /// REST endpoints for the health and membership of the analytics workers.

@@ -10,6 +10,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.rest.RestAccessControl;
 import io.kintsugi.rest.json.ErrorResponse;
@@ -61,6 +62,7 @@ final class GrpcCallDispatcher {
   private final TokenAuthenticator authenticator;
   private final RestAccessControl access;
   private final ApiContract contract;
+  private final LogThrottle failureLog;
   private final ScanResource scans;
   private final ScanProgressStreams streams;
   private final List<RestRoute> routes;
@@ -72,6 +74,7 @@ final class GrpcCallDispatcher {
       String version) {
     this.authenticator = authenticator;
     this.contract = contract;
+    failureLog = new LogThrottle(LOG, env::nanos);
     access =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "grpc"), contract.operations());
@@ -264,14 +267,14 @@ final class GrpcCallDispatcher {
       return;
     }
     var error = ErrorResponse.of(cause);
-    if (error.status() >= SERVER_ERROR) {
+    if (error.status() >= SERVER_ERROR && failureLog.tryAcquire()) {
       var event = error.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
       event.log(
           "gRPC call failed client={} method={} code={} error={}",
           clientOf(call).addressText(),
           call.fullMethodName(),
           error.code(),
-          KintsugiException.from(cause).text());
+          LogThrottle.truncate(KintsugiException.from(cause).text()));
     }
     // A call that fails before its first response message sends only trailers.
     call.response().trailers().set(REQUEST_ID, requestId);

@@ -41,7 +41,9 @@ final class SchemaErrorTranslator {
 
   /// Returns at least one message.
   Map<String, String> translate(OutputUnit result) {
-    Objects.requireNonNullElse(result.getErrors(), List.<OutputUnit>of()).stream().limit(MAX_ERRORS).forEach(this::add);
+    Objects.requireNonNullElse(result.getErrors(), List.<OutputUnit>of()).stream()
+        .limit(MAX_ERRORS)
+        .forEach(this::add);
     return byField.isEmpty() ? Map.of("body", "does not match its schema") : byField;
   }
 

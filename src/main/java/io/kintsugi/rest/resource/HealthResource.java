@@ -38,6 +38,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.rest.json.ResponseEnvelope;
+import io.kintsugi.rest.support.AnonymousCheck;
 import io.kintsugi.rest.support.ComponentHealth;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -52,7 +53,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import io.kintsugi.rest.support.AnonymousCheck;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for node health, liveness and readiness. Components are queried in parallel with

@@ -52,7 +52,6 @@ public final class AnonymousCheck implements Function<RestRequest, Future<RestRe
         ? previous
         : Future.failedFuture(
             KintsugiException.of(
-                FailureCode.UNAVAILABLE,
-                "Too many health checks are waiting. Retry later."));
+                FailureCode.UNAVAILABLE, "Too many health checks are waiting. Retry later."));
   }
 }

@@ -178,8 +178,8 @@ public final class CidBlockStore {
     return env.bus()
         .request(ObjectContract.GET_OBJECT, request)
         .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
-        .compose(
-            reading -> readAll(source, onAbandoned).map(bytes -> new Block(info, bytes, reading.cachedAt())))
+        .compose(reading ->
+            readAll(source, onAbandoned).map(bytes -> new Block(info, bytes, reading.cachedAt())))
         .recover(cause -> Future.failedFuture(mapNotFound(cid, cause)));
   }
 

@@ -9,6 +9,7 @@ import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.rest.json.JsonBodyParser;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
@@ -21,7 +22,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import io.vertx.core.Future;
 import org.slf4j.LoggerFactory;
 
 /// A request whose path, query and body conform to its operation in the OpenAPI document.
@@ -193,7 +193,10 @@ public final class RestRequest {
   /// uses the request's memory.
   public static void onFinished(RoutingContext context, Runnable task) {
     context.addEndHandler(_ ->
-        context.<Future<?>>data().getOrDefault(HANDLER_KEY, Future.succeededFuture()).onComplete(_ -> task.run()));
+        context
+            .<Future<?>>data()
+            .getOrDefault(HANDLER_KEY, Future.succeededFuture())
+            .onComplete(_ -> task.run()));
   }
 
   public boolean isHead() {

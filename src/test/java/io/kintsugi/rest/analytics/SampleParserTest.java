@@ -40,7 +40,10 @@ class SampleParserTest {
 
   private static byte[] varint(int value) {
     return new byte[] {
-      (byte) (value | 128), (byte) (value >> 7 | 128), (byte) (value >> 14 | 128), (byte) (value >> 21)
+      (byte) (value | 128),
+      (byte) (value >> 7 | 128),
+      (byte) (value >> 14 | 128),
+      (byte) (value >> 21)
     };
   }
 
@@ -72,8 +75,13 @@ class SampleParserTest {
   @Test
   void acceptsTheLargestBatch() {
     var tags =
-        IntStream.range(0, 32).mapToObj(i -> "\"t" + i + "\":\"v\"").collect(Collectors.joining(","));
-    var sample = "{\"key\":\"k\",\"value\":1,\"timestamp\":\"2024-01-20T00:00:00Z\",\"tags\":{" + tags + "}}";
+        IntStream.range(0, 32)
+            .mapToObj(i -> "\"t" + i + "\":\"v\"")
+            .collect(Collectors.joining(","));
+    var sample =
+        "{\"key\":\"k\",\"value\":1,\"timestamp\":\"2024-01-20T00:00:00Z\",\"tags\":{"
+            + tags
+            + "}}";
     var body = Buffer.buffer("{\"metrics\":[" + (sample + ",").repeat(9_999) + sample + "]}");
     assertThat(parser.parseMetrics(body)).hasSize(10_000);
   }
