@@ -9,6 +9,7 @@ import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RenewNode;
+import io.kintsugi.core.AcceptHookTransport;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.ClusterRouter;
@@ -232,11 +233,15 @@ public final class NodeMembership {
       ClusterCertificates certificates,
       String node) {
     try {
-      return builder
-          .with(options.setEventBusOptions(busOptions(cluster, certificates)))
-          .withClusterManager(new HazelcastMembership(cluster, certificates, node))
-          .buildClustered()
-          .await();
+      var vertx =
+          builder
+              .with(options.setEventBusOptions(busOptions(cluster, certificates)))
+              .withClusterManager(new HazelcastMembership(cluster, certificates, node))
+              .buildClustered()
+              .await();
+      AcceptHookTransport.registerForAllLoops(
+          vertx, cluster.busPort(), new PendingHandshakes()::add);
+      return vertx;
     } catch (Exception e) {
       // `await` also throws checked exceptions, such as that of a port in use.
       throw new StartupException(

@@ -1,6 +1,9 @@
 package io.kintsugi.cluster;
 
+import io.netty.channel.Channel;
+import io.netty.handler.ssl.SslHandler;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Comparator;
@@ -20,6 +23,18 @@ final class PendingHandshakes {
 
   private final Map<InetAddress, Deque<Handshake>> byAddress = new LinkedHashMap<>();
 
+  /// Registers a connection that a Vert.x server with TLS has accepted.
+  void add(Channel channel) {
+    if (channel.remoteAddress() instanceof InetSocketAddress peer) {
+      add(
+          peer.getAddress(),
+          () -> isPending(channel),
+          () -> {
+            var _ = channel.close();
+          });
+    }
+  }
+
   /// Registers an accepted connection, and closes another if there are too many.
   ///
   /// @param pending false once the connection is authenticated or closed
@@ -37,5 +52,10 @@ final class PendingHandshakes {
       evicted = Collections.max(byAddress.values(), Comparator.comparingInt(Deque::size)).remove();
     }
     evicted.close.run();
+  }
+
+  private static boolean isPending(Channel channel) {
+    var tls = channel.pipeline().get(SslHandler.class);
+    return channel.isOpen() && (tls == null || !tls.handshakeFuture().isSuccess());
   }
 }

@@ -153,7 +153,7 @@ class ClusterPortsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = false)
+  @ValueSource(booleans = {true, false})
   void idleStrangersAreBoundedAndDisplaceNobodyElse(boolean bus) throws IOException {
     int port = bus ? first.busPort() : first.membershipPort();
     var attacker = InetAddress.ofLiteral("127.0.0.9");

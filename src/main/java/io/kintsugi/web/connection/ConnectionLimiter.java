@@ -1,6 +1,7 @@
 package io.kintsugi.web.connection;
 
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.core.AcceptHookTransport;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;

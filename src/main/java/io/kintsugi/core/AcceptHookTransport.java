@@ -1,12 +1,14 @@
-package io.kintsugi.web.connection;
+package io.kintsugi.core;
 
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.EventLoop;
+import io.vertx.core.Vertx;
 import io.vertx.core.impl.transports.NioTransport;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxBootstrap;
+import io.vertx.core.internal.VertxInternal;
 import io.vertx.core.net.TcpConfig;
 import io.vertx.core.spi.VertxServiceProvider;
 import java.net.InetSocketAddress;
@@ -14,25 +16,32 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// The standard transport, with a callback for every socket that a listener accepts.
 ///
 /// Vert.x reports a connection only after its TLS handshake and, where HTTP/2 is possible, after
 /// its first settings or request head. Until then no limit could count it.
 public final class AcceptHookTransport extends NioTransport {
-  private record Listener(int port, EventLoop loop) {}
+  private record Listener(int port, @Nullable EventLoop loop) {}
 
   private final Map<Listener, Consumer<Channel>> hooks = new ConcurrentHashMap<>();
 
   /// Passes the sockets of a port that are assigned to the calling verticle's event loop to `hook`,
   /// until the verticle is undeployed. Instances that share an event loop share the first hook.
-  static void register(int port, Consumer<Channel> hook) {
+  public static void register(int port, Consumer<Channel> hook) {
     var context = Objects.requireNonNull(ContextInternal.current());
     var hooks = ((AcceptHookTransport) context.owner().transport()).hooks;
     var listener = new Listener(port, context.nettyEventLoop());
     if (hooks.putIfAbsent(listener, hook) == null) {
       context.closeFuture().future().onComplete(_ -> hooks.remove(listener));
     }
+  }
+
+  /// Passes the sockets of a port to `hook` on any event loop, for as long as `vertx` runs.
+  public static void registerForAllLoops(Vertx vertx, int port, Consumer<Channel> hook) {
+    ((AcceptHookTransport) ((VertxInternal) vertx).transport())
+        .hooks.put(new Listener(port, null), hook);
   }
 
   @Override
@@ -45,8 +54,9 @@ public final class AcceptHookTransport extends NioTransport {
           protected void initChannel(Channel channel) {
             channel.pipeline().addLast(initializer);
             if (channel.isOpen() && channel.localAddress() instanceof InetSocketAddress local) {
+              var forAllLoops = hooks.getOrDefault(new Listener(local.getPort(), null), _ -> {});
               hooks
-                  .getOrDefault(new Listener(local.getPort(), channel.eventLoop()), _ -> {})
+                  .getOrDefault(new Listener(local.getPort(), channel.eventLoop()), forAllLoops)
                   .accept(channel);
             }
           }
