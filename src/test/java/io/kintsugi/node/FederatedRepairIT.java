@@ -131,7 +131,7 @@ class FederatedRepairIT {
     }
   }
 
-  private static void assertPlantedFileDoesNotGetEtagOfUpload(
+  private void assertPlantedFileDoesNotGetEtagOfUpload(
       RunningNode node, NodeS3Client store, Path primary, Path secondary) throws Exception {
     putTree(node, "heal");
     store.put(BUCKET, "order", "pay to 1111".getBytes(UTF_8));
@@ -139,6 +139,8 @@ class FederatedRepairIT {
     var planted = Files.writeString(secondary.resolve("copies/order"), "pay to 6666");
     Files.setLastModifiedTime(planted, Files.getLastModifiedTime(primary.resolve("order")));
     Files.delete(primary.resolve("order"));
+    // As on a source that the upload did not go to.
+    new NodeDatabase(temp.resolve("data")).execute("DELETE FROM tree_file WHERE path = 'copies/order'");
     assertThatThrownBy(() ->
             store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("order").ifMatch(etag)))
         .isInstanceOf(S3Exception.class);
