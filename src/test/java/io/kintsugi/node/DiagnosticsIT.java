@@ -231,7 +231,7 @@ class DiagnosticsIT {
 
       assertThat(files.shards("forged", "k")).isEqualTo(shards.subList(1, 3));
       assertThat(heal.path("status").asText()).as("%s", heal).isEqualTo("Unrecoverable");
-      assertThat(node.logTail()).contains("Rebuilt shards do not match the manifest hashes");
+      assertThat(heal.toString()).contains("only 1 of the 2 required shards are readable");
       await()
           .atMost(TIMEOUT)
           .untilAsserted(

@@ -140,7 +140,8 @@ class FederatedRepairIT {
     Files.setLastModifiedTime(planted, Files.getLastModifiedTime(primary.resolve("order")));
     Files.delete(primary.resolve("order"));
     // As on a source that the upload did not go to.
-    new NodeDatabase(temp.resolve("data")).execute("DELETE FROM tree_file WHERE path = 'copies/order'");
+    new NodeDatabase(temp.resolve("data"))
+        .execute("DELETE FROM tree_file WHERE path = 'copies/order'");
     assertThatThrownBy(() ->
             store.client().getObjectAsBytes(get -> get.bucket(BUCKET).key("order").ifMatch(etag)))
         .isInstanceOf(S3Exception.class);
