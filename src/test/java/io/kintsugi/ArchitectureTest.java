@@ -353,7 +353,7 @@ class ArchitectureTest {
   void onlyProcessWideResourcesUseSharedData() {
     assertThat(SharedStateFinder.findSharedDataUsers(CODE))
         .as("users of Vert.x shared data; send a bus message instead (ADR 15)")
-        .containsExactlyInAnyOrder("ClusterRouter", "HttpServerRegistry");
+        .containsExactlyInAnyOrder("ClusterRouter", "FormSpoolSpace", "HttpServerRegistry");
   }
 
   @Test
