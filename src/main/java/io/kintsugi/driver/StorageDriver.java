@@ -2,7 +2,9 @@ package io.kintsugi.driver;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.support.ListingPageBuilder;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
@@ -16,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Any call may block indefinitely on a hung mount, so calls must run on threads dedicated to this
 /// backend. Failures are classified by [DriverError]. "Durable" means surviving a power loss.
+/// Drivers that resolve names themselves never follow a symbolic link below the root.
 /// `DriverConformance` tests this contract against every implementation.
 public interface StorageDriver extends AutoCloseable {
   /// Identifies the current root. A different disk at the same path has a different identity.
@@ -113,6 +116,24 @@ public interface StorageDriver extends AutoCloseable {
     @Override
     void close();
   }
+
+  /// Decides whether a directory of this machine may serve as the root. May block.
+  interface RootCheck {
+    /// Returns why the directory must not be used, or null if it may.
+    @Nullable String findProblem(Path realPath) throws IOException;
+  }
+
+  /// Restricts a backend on this machine's file system. Call before the first operation.
+  ///
+  /// @param check runs whenever the root's path leads to another directory than before; while it
+  ///   objects, operations fail with [DriverError.Misconfigured]
+  /// @param deniedModeBits the permissions that new files and directories never get
+  default void restrict(RootCheck check, int deniedModeBits) {}
+
+  /// Makes operations on names fail with [DriverError.Disconnected] unless the root that they
+  /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at the
+  /// next operation. Does not block.
+  default void expectRoot(Identity identity) {}
 
   /// Returns the root's identity. Fails with [DriverError.NotFound] if the root does not exist.
   Identity identity() throws DriverException;

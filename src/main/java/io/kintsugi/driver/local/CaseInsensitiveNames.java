@@ -19,7 +19,7 @@ final class CaseInsensitiveNames {
   private CaseInsensitiveNames() {}
 
   /// Throws [NoSuchFileException] if the name resolves only to a file with different case.
-  static void requireExactCase(Path root, String name) throws IOException {
+  static void requireExactCase(PathHandle root, String name) throws IOException {
     if (findConflict(root, name) != null) {
       throw new NoSuchFileException(name);
     }
@@ -27,10 +27,9 @@ final class CaseInsensitiveNames {
 
   /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
   /// entry.
-  static void requireNoConflict(Path root, String name) throws IOException, DriverException {
+  static void requireNoConflict(PathHandle root, String name) throws IOException, DriverException {
     var existing = name;
-    while (!existing.isEmpty()
-        && !Files.exists(LocalFileNameCodec.resolve(root, existing), NOFOLLOW_LINKS)) {
+    while (!existing.isEmpty() && !root.exists(existing)) {
       existing = PathValidator.parent(existing);
     }
     var conflict = findConflict(root, existing);
@@ -40,27 +39,26 @@ final class CaseInsensitiveNames {
   }
 
   /// Returns the stored spelling of the path if it differs from `name`, otherwise null.
-  private static @Nullable String findConflict(Path root, String name) throws IOException {
+  private static @Nullable String findConflict(PathHandle root, String name) throws IOException {
     if (!existsWithSwappedCase(root, name)) {
       return null;
     }
-    var directory = root;
     var segments = new ArrayList<String>();
     boolean same = true;
     for (var part : name.split("/", -1)) {
-      var storedName = findStoredName(directory, part);
-      same &= storedName.equals(part);
-      segments.add(storedName);
-      directory = LocalFileNameCodec.resolve(directory, part);
+      try (var directory = root.openDirectory(String.join("/", segments))) {
+        var storedName = findStoredName(directory.path(), part);
+        same &= storedName.equals(part);
+        segments.add(storedName);
+      }
     }
     return same ? null : String.join("/", segments);
   }
 
   /// A cheap pre-check that is almost always false on case-sensitive file systems.
-  private static boolean existsWithSwappedCase(Path root, String name) {
+  private static boolean existsWithSwappedCase(PathHandle root, String name) {
     var swapped = swapCase(name);
-    return !swapped.equals(name)
-        && Files.exists(LocalFileNameCodec.resolve(root, swapped), NOFOLLOW_LINKS);
+    return !swapped.equals(name) && root.exists(swapped);
   }
 
   private static String swapCase(String name) {

@@ -21,22 +21,21 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Calls the Linux `xattr` functions, because the JDK exposes only the `user` namespace and
-/// therefore no ACLs. Values are Base64, and symbolic links are not followed. On other systems,
-/// files have no extended attributes.
+/// therefore no ACLs. Values are Base64, and paths are those of a [PathHandle].
 final class ExtendedAttributes {
   /// The kernel's limit for one value and for the list of names.
   private static final long MAX_BYTES = 64 << 10;
 
   private static final @Nullable MethodHandle LIST =
-      find("llistxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG));
+      find("listxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG));
   private static final @Nullable MethodHandle GET =
-      find("lgetxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG));
+      find("getxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG));
   private static final @Nullable MethodHandle SET =
       find(
-          "lsetxattr",
+          "setxattr",
           FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, JAVA_INT));
   private static final @Nullable MethodHandle REMOVE =
-      find("lremovexattr", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
+      find("removexattr", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
 
   private ExtendedAttributes() {}
 
@@ -44,7 +43,7 @@ final class ExtendedAttributes {
   static Map<String, String> readAll(Path path) throws IOException {
     var values = new HashMap<String, String>();
     try (var arena = Arena.ofConfined()) {
-      var file = nativePath(arena, path);
+      var file = arena.allocateFrom(path.toString());
       var names = arena.allocate(MAX_BYTES);
       var value = arena.allocate(MAX_BYTES);
       long end = call(LIST, file, names, MAX_BYTES);
@@ -71,7 +70,7 @@ final class ExtendedAttributes {
       var bytes = arena.allocateFrom(JAVA_BYTE, Base64.getDecoder().decode(value));
       return call(
               SET,
-              nativePath(arena, path),
+              arena.allocateFrom(path.toString()),
               arena.allocateFrom(name, ISO_8859_1),
               bytes,
               bytes.byteSize(),
@@ -82,14 +81,8 @@ final class ExtendedAttributes {
 
   static void remove(Path path, String name) {
     try (var arena = Arena.ofConfined()) {
-      call(REMOVE, nativePath(arena, path), arena.allocateFrom(name, ISO_8859_1));
+      call(REMOVE, arena.allocateFrom(path.toString()), arena.allocateFrom(name, ISO_8859_1));
     }
-  }
-
-  /// Only the URI preserves a name that is not valid UTF-8. Its trailing slash would follow a link.
-  private static MemorySegment nativePath(Arena arena, Path path) {
-    var escaped = path.toUri().getRawPath().replace("+", "%2B").replaceFirst("/$", "");
-    return arena.allocateFrom(URLDecoder.decode(escaped, ISO_8859_1), ISO_8859_1);
   }
 
   private static long call(@Nullable MethodHandle function, Object... arguments) {

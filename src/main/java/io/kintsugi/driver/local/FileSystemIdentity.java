@@ -27,12 +27,8 @@ final class FileSystemIdentity {
     this.fileSystemId = fileSystemId;
   }
 
-  static FileSystemIdentity of(Path directory, StatVfs statVfs)
-      throws IOException, DriverException {
-    var attributes = Files.readAttributes(directory, "unix:dev,ino,fileKey,isDirectory");
-    if (!Boolean.TRUE.equals(attributes.get("isDirectory"))) {
-      throw new DriverException(new DriverError.Io("", "not a directory"));
-    }
+  static FileSystemIdentity of(Path directory, StatVfs statVfs) throws IOException {
+    var attributes = Files.readAttributes(directory, "unix:dev,ino,fileKey");
     return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory));
   }
 

@@ -41,28 +41,63 @@ final class LocalDirectoryLister {
             directory, () -> readIfPresent(name, () -> readEntry(name, false, includeTags))));
   }
 
-  /// Keeps only names, so that each page has current attributes.
-  static Listing readListing(
-      String directory, Path path, String after, int limit, boolean includeTags)
-      throws IOException {
-    var listing =
-        new ListingPageBuilder<String>(
-            after, limit, name -> isDirectory(LocalFileNameCodec.resolve(path, name)));
-    try (var children = Files.newDirectoryStream(path)) {
-      for (var child : children) {
-        var name = LocalFileNameCodec.fileName(child);
-        listing.add(name, name);
+  /// Keeps only names, so that each page has current attributes. It holds no descriptor between
+  /// pages, and opens the directory again for each.
+  static final class NameListing implements Listing {
+    private final LocalDriver driver;
+    private final String directory;
+    private final Listing names;
+
+    /// The path of the directory's handle; valid only during the scan and during [#page].
+    private Path path;
+
+    NameListing(LocalDriver driver, String directory, PathHandle handle, String after, int limit)
+        throws IOException {
+      this.driver = driver;
+      this.directory = directory;
+      path = handle.path();
+      var builder = new ListingPageBuilder<String>(after, limit, name -> isDirectory(child(name)));
+      try (var children = Files.newDirectoryStream(path)) {
+        for (var child : children) {
+          var name = LocalFileNameCodec.fileName(child);
+          builder.add(name, name);
+        }
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
       }
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
+      names = builder.toListing(this::read, null);
     }
-    return listing.toListing(
-        name -> {
-          var child = LocalFileNameCodec.resolve(path, name);
-          return ErrnoMapper.<@Nullable Entry>callIo(
-              directory, () -> readIfPresent(child, () -> readEntry(child, false, includeTags)));
-        },
-        null);
+
+    private Path child(String name) {
+      return LocalFileNameCodec.resolve(path, name);
+    }
+
+    private @Nullable Entry read(String name) throws DriverException {
+      var child = child(name);
+      return ErrnoMapper.<@Nullable Entry>callIo(
+          directory,
+          () -> readIfPresent(child, () -> readEntry(child, false, driver.supportsTags())));
+    }
+
+    @Override
+    public int size() {
+      return names.size();
+    }
+
+    @Override
+    public @Nullable String end() {
+      return names.end();
+    }
+
+    @Override
+    public synchronized Page page(String after, int limit) throws DriverException {
+      return driver.callInDirectory(
+          directory,
+          handle -> {
+            path = handle.path();
+            return names.page(after, limit);
+          });
+    }
   }
 
   private static boolean isDirectory(Path path) {

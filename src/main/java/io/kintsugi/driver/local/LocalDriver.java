@@ -9,7 +9,9 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.common.RealPaths;
 import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -17,7 +19,6 @@ import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.driver.support.ErrnoMapper;
 import io.kintsugi.driver.support.OpenFileRegistry;
 import io.kintsugi.driver.support.PathValidator;
-import io.kintsugi.driver.watch.LocalDirectoryWatcher;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -26,6 +27,9 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.NotLinkException;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -34,19 +38,46 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on a local file system.
+///
+/// Each operation opens the root anew, so that a lost or swapped disk is noticed and can be
+/// unmounted, and resolves its name from there through a [PathHandle].
 public sealed class LocalDriver implements StorageDriver permits MountedDriver {
-  private static final FileAttribute<?> PRIVATE_FILE =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-  private static final FileAttribute<?> PRIVATE_DIRECTORY =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+  private static final int FILE_MODE = 0666;
+  private static final int DIRECTORY_MODE = 0777;
+  private static final int PRIVATE_FILE_MODE = 0600;
+  private static final int PRIVATE_DIRECTORY_MODE = 0700;
+
+  /// An operation on a handle that stays open while it runs.
+  interface HandleFunction<T extends @Nullable Object> {
+    T apply(PathHandle handle) throws IOException, DriverException;
+  }
+
+  private interface HandleAction {
+    void run(PathHandle handle) throws IOException, DriverException;
+  }
+
+  /// What the root must be.
+  ///
+  /// @param identity null if any identity is accepted
+  /// @param accepted the device and inode that last passed, which saves repeating the checks
+  private record Expectation(@Nullable String identity, AtomicReference<Object> accepted) {
+    Expectation(@Nullable String identity) {
+      this(identity, new AtomicReference<>());
+    }
+  }
 
   private final Path root;
   private final StatVfs statVfs = new StatVfs();
   private final OpenFileRegistry files = new OpenFileRegistry();
+  private volatile Expectation expectation = new Expectation(null);
+  private volatile RootCheck rootCheck = _ -> null;
+  private volatile int deniedModeBits;
 
   public LocalDriver(Path root) {
     this.root = root.toAbsolutePath().normalize();
@@ -60,13 +91,28 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   void requireMounted(String name) throws DriverException {}
 
   @Override
+  public void restrict(RootCheck check, int deniedModeBits) {
+    rootCheck = check;
+    this.deniedModeBits = deniedModeBits;
+  }
+
+  @Override
+  public void expectRoot(Identity identity) {
+    expectation = new Expectation(identity.key());
+  }
+
+  @Override
   public Identity identity() throws DriverException {
-    return callIo("", () -> new Identity(identityKey(FileSystemIdentity.of(resolve(""), statVfs))));
+    return callOnAnyRoot(handle -> new Identity(identityKey(identityOf(handle))));
+  }
+
+  private FileSystemIdentity identityOf(PathHandle handle) throws IOException {
+    return FileSystemIdentity.of(handle.path(), statVfs);
   }
 
   @Override
   public String device() throws DriverException {
-    return callIo("", () -> BlockDevices.nameOf(resolve("")));
+    return callOnAnyRoot(handle -> BlockDevices.nameOf(handle.path()));
   }
 
   String identityKey(FileSystemIdentity identity) throws IOException {
@@ -75,34 +121,41 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public boolean matchesLegacyIdentity(String key) throws DriverException {
-    return callIo("", () -> FileSystemIdentity.of(resolve(""), statVfs).deviceKey().equals(key));
+    return callOnAnyRoot(handle -> identityOf(handle).deviceKey().equals(key));
   }
 
   @Override
   public void createRoot() throws DriverException {
+    requireUsable("");
     runIo(
         "",
         () -> {
+          requireAllowed(RealPaths.resolve(root));
           var created = new ArrayList<Path>();
-          for (var ancestor = resolve("");
+          for (var ancestor = root;
               ancestor != null && Files.notExists(ancestor);
               ancestor = ancestor.getParent()) {
             created.add(ancestor);
           }
-          Files.createDirectories(root);
+          if (!Files.isDirectory(root)) {
+            var parent = Files.createDirectories(Objects.requireNonNull(root.getParent()));
+            try (var handle = PathHandle.openRoot(parent)) {
+              handle.createDirectory(root.toString(), DIRECTORY_MODE & ~deniedModeBits);
+            }
+          }
           for (var directory : created) {
-            force(directory.getParent());
+            force(Objects.requireNonNull(directory.getParent()));
           }
         });
   }
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    return callIo(
+    return callInDirectory(
         directory,
-        () -> {
+        handle -> {
           var names = new ArrayList<String>();
-          try (var entries = Files.newDirectoryStream(resolve(directory))) {
+          try (var entries = Files.newDirectoryStream(handle.path())) {
             for (var entry : entries) {
               names.add(LocalFileNameCodec.fileName(entry));
             }
@@ -115,43 +168,48 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return callIo(
+    return call(
         name,
-        () -> {
-          var entry = LocalDirectoryLister.readEntry(resolve(name), name.isEmpty(), supportsTags());
-          CaseInsensitiveNames.requireExactCase(root, name);
-          return entry;
+        root -> {
+          try (var parent = root.openParent(name)) {
+            var entry =
+                LocalDirectoryLister.readEntry(parent.entry(name), name.isEmpty(), supportsTags());
+            CaseInsensitiveNames.requireExactCase(root, name);
+            return entry;
+          }
         });
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return callIo(
+    return callInDirectory(
         directory,
-        () ->
-            LocalDirectoryLister.listPage(
-                directory, resolve(directory), after, limit, supportsTags()));
+        handle ->
+            LocalDirectoryLister.listPage(directory, handle.path(), after, limit, supportsTags()));
   }
 
   @Override
   public Listing readListing(String directory, String after, int limit) throws DriverException {
-    return callIo(
+    return callInDirectory(
         directory,
-        () ->
-            LocalDirectoryLister.readListing(
-                directory, resolve(directory), after, limit, supportsTags()));
+        handle -> new LocalDirectoryLister.NameListing(this, directory, handle, after, limit));
   }
 
   @Override
   public @Nullable String readLink(String name) throws DriverException {
-    var path = resolve(name);
-    if (!Files.isSymbolicLink(path)) {
-      return null;
-    }
-    var target = callIo(name, () -> Files.readSymbolicLink(path));
-    boolean belowRoot = target.startsWith(root) && target.equals(target.normalize());
-    return (belowRoot ? Objects.requireNonNull(path.getParent()).relativize(target) : target)
-        .toString();
+    return this.<@Nullable String>call(
+        name,
+        handle -> {
+          Path target;
+          try (var parent = handle.openParent(name)) {
+            target = Files.readSymbolicLink(parent.entry(name));
+          } catch (NotLinkException | NoSuchFileException | NotDirectoryException _) {
+            return null;
+          }
+          boolean belowRoot = target.startsWith(root) && target.equals(target.normalize());
+          var directory = root.resolve(PathValidator.parent(name));
+          return (belowRoot ? directory.relativize(target) : target).toString();
+        });
   }
 
   /// Returns whether inode number and ctime reliably indicate changes.
@@ -161,57 +219,80 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    runIo(directory, () -> createDirectory(resolve(directory)));
+    run(directory, root -> createDirectory(root, directory, DIRECTORY_MODE));
+  }
+
+  @Override
+  public void createPrivateDirectory(String directory) throws DriverException {
+    run(directory, root -> createDirectory(root, directory, PRIVATE_DIRECTORY_MODE));
+  }
+
+  private void createDirectory(PathHandle root, String directory, int mode) throws IOException {
+    try (var parent = root.openParent(directory)) {
+      parent.createDirectory(directory, mode & ~deniedModeBits);
+    }
+  }
+
+  private PathHandle openOrCreateParent(PathHandle root, String name) throws IOException {
+    try {
+      return root.openParent(name);
+    } catch (NoSuchFileException _) {
+      createDirectory(root, PathValidator.parent(name), DIRECTORY_MODE);
+      return root.openParent(name);
+    }
   }
 
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    runIo(directory, () -> Files.delete(resolve(directory)));
+    run(directory, root -> delete(root, directory));
   }
 
-  private static void createDirectory(Path directory, FileAttribute<?>... permissions)
-      throws IOException {
-    try {
-      Files.createDirectory(directory, permissions);
-    } catch (FileAlreadyExistsException e) {
-      if (!Files.isDirectory(directory)) {
-        throw e;
-      }
+  private static void delete(PathHandle root, String name) throws IOException {
+    try (var parent = root.openParent(name)) {
+      Files.delete(parent.entry(name));
     }
   }
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
-    var path = resolve(name);
-    var buffered = new LocalFile.SequentialWriter(name, createFile(name), files);
-    return sizeBytes >= DirectIoWriter.CHUNK_BYTES && supportsDirectIo()
-        ? DirectIoWriter.open(buffered, path)
-        : buffered;
+    return createFile(
+        name,
+        FILE_MODE,
+        (handle, channel) -> {
+          var buffered = new LocalFile.SequentialWriter(name, channel, files);
+          return sizeBytes >= DirectIoWriter.CHUNK_BYTES && supportsDirectIo()
+              ? DirectIoWriter.open(buffered, handle.path())
+              : buffered;
+        });
   }
 
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
-    return createAssembler(name, null);
+    return createAssembler(name, null, FILE_MODE);
   }
 
   @Override
   public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
-    return createAssembler(name, null, PRIVATE_FILE);
-  }
-
-  @Override
-  public void createPrivateDirectory(String directory) throws DriverException {
-    runIo(directory, () -> createDirectory(resolve(directory), PRIVATE_DIRECTORY));
+    return createAssembler(name, null, PRIVATE_FILE_MODE);
   }
 
   @Override
   public UserFileAttributes readAttributes(String name) throws DriverException {
-    return callIo(name, () -> LocalFileAttributes.read(resolve(name)));
+    return callOnFile(name, LocalFileAttributes::read);
   }
 
+  /// Leaves a file with several names unchanged, because one of them may be outside the root.
   @Override
   public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
-    LocalFileAttributes.write(resolve(name), attributes);
+    callOnFile(
+        name,
+        file -> {
+          if (Files.isDirectory(file.path())
+              || Files.getAttribute(file.path(), "unix:nlink").equals(1)) {
+            LocalFileAttributes.write(file, attributes);
+          }
+          return true;
+        });
   }
 
   @Override
@@ -222,19 +303,22 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    return createAssembler(name, base, PRIVATE_FILE);
+    return createAssembler(name, base, PRIVATE_FILE_MODE);
   }
 
-  private AssembleHandle createAssembler(
-      String name, @Nullable String base, FileAttribute<?>... permissions) throws DriverException {
-    var target = resolve(name);
-    runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
-    var baseChannel = base == null ? null : openChannel(base);
+  private AssembleHandle createAssembler(String name, @Nullable String base, int mode)
+      throws DriverException {
+    run(name, root -> CaseInsensitiveNames.requireNoConflict(root, name));
+    var baseChannel = base == null ? null : openChannel(base, READ);
     try {
       var tempName = TempFileNames.newSibling(name);
-      var paths = new LocalFileAssembler.StagingPaths(resolve(tempName), target);
-      var file = createFile(tempName, permissions);
-      return new LocalFileAssembler(this, name, paths, file, baseChannel, files);
+      var temp =
+          createFile(
+              tempName,
+              mode,
+              (handle, channel) ->
+                  new LocalFileAssembler.TempFile(tempName, channel, handle.attributes().fileKey()));
+      return new LocalFileAssembler(this, name, temp, baseChannel, files);
     } catch (DriverException e) {
       if (baseChannel != null) {
         files.close(name, baseChannel);
@@ -249,8 +333,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return Duration.ofMillis(50);
   }
 
-  private FileChannel openChannel(String name) throws DriverException {
-    return callIo(name, () -> files.add(name, FileChannel.open(resolve(name), READ)));
+  private FileChannel openChannel(String name, OpenOption... options) throws DriverException {
+    return callOnFile(name, file -> files.add(name, FileChannel.open(file.path(), options)));
   }
 
   @Override
@@ -260,45 +344,47 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public AppendHandle createAppending(String name) throws DriverException {
-    return new LocalFile.PositionalWriter(name, createFile(name), files);
+    return createFile(
+        name, FILE_MODE, (_, channel) -> new LocalFile.PositionalWriter(name, channel, files));
   }
 
-  private FileChannel createFile(String name, FileAttribute<?>... permissions)
-      throws DriverException {
-    return callIo(
+  private interface WriterFactory<T> {
+    T create(PathHandle file, FileChannel channel) throws IOException, DriverException;
+  }
+
+  private <T> T createFile(String name, int mode, WriterFactory<T> factory) throws DriverException {
+    return call(
         name,
-        () -> {
-          var path = resolve(name);
-          try {
-            return files.add(name, FileChannel.open(path, Set.of(CREATE_NEW, WRITE), permissions));
-          } catch (NoSuchFileException e) {
-            var directory = path.getParent();
-            if (directory == null || directory.equals(root)) {
+        root -> {
+          try (var parent = openOrCreateParent(root, name);
+              var file = parent.createFile(name, mode & ~deniedModeBits)) {
+            FileChannel channel = null;
+            try {
+              channel = files.add(name, FileChannel.open(file.path(), WRITE));
+              return factory.create(file, channel);
+            } catch (IOException | DriverException e) {
+              if (channel != null) {
+                files.close(name, channel);
+              }
+              Files.deleteIfExists(parent.entry(name));
               throw e;
             }
-            createDirectory(directory);
-            return files.add(name, FileChannel.open(path, Set.of(CREATE_NEW, WRITE), permissions));
           }
         });
   }
 
   @Override
   public ReadHandle openRead(String name) throws DriverException {
-    return callIo(
-        name,
-        () ->
-            new LocalFile.Reader(
-                name, files.add(name, FileChannel.open(resolve(name), READ)), files));
+    return new LocalFile.Reader(name, openChannel(name, READ), files);
   }
 
   @Override
   public ReadHandle openUncached(String name) throws DriverException {
-    var path = resolve(name);
     DirectIoReader direct = null;
     if (supportsDirectIo()) {
       direct =
-          ErrnoMapper.<@Nullable DirectIoReader>callIo(
-              name, () -> DirectIoReader.open(name, path, files));
+          this.<@Nullable DirectIoReader>callOnFile(
+              name, file -> DirectIoReader.open(name, file.path(), files));
     }
     return direct != null ? direct : openRead(name);
   }
@@ -310,17 +396,29 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return callIo(name, () -> Files.size(resolve(name)));
+    return callOnFile(name, file -> file.attributes().size());
   }
 
   @Override
   public void flushFile(String name) throws DriverException {
-    runIo(name, () -> force(resolve(name)));
+    run(
+        name,
+        root -> {
+          try (var file = root.open(name)) {
+            force(file.path());
+          }
+        });
   }
 
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    runIo(directory, () -> force(resolve(directory)));
+    run(
+        directory,
+        root -> {
+          try (var handle = root.openDirectory(directory)) {
+            force(handle.path());
+          }
+        });
   }
 
   @Override
@@ -335,13 +433,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     try (var file =
-        callIo(
-            name,
-            () ->
-                new LocalFile.SequentialWriter(
-                    name,
-                    files.add(name, FileChannel.open(resolve(name), WRITE, TRUNCATE_EXISTING)),
-                    files))) {
+        new LocalFile.SequentialWriter(name, openChannel(name, WRITE, TRUNCATE_EXISTING), files)) {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
@@ -350,57 +442,84 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public void remove(String name) throws DriverException {
-    runIo(name, () -> Files.deleteIfExists(resolve(name)));
+    requireUsable(name);
+    discard(name);
+  }
+
+  /// Like [#remove], but also works after the driver was closed.
+  final void discard(String name) throws DriverException {
+    try {
+      callInRoot(
+          name,
+          true,
+          root -> {
+            delete(root, name);
+            return true;
+          });
+    } catch (DriverException e) {
+      if (!(e.getCause() instanceof NoSuchFileException)) {
+        throw e;
+      }
+    }
   }
 
   @Override
   public void move(String from, String to) throws DriverException {
-    runIo(
+    PathValidator.validate(to);
+    run(
         from,
-        () -> {
-          var target = resolve(to);
-          if (Files.exists(target, NOFOLLOW_LINKS)) {
+        root -> {
+          if (root.exists(to)) {
             throw new FileAlreadyExistsException(to);
           }
-          var source = resolve(from);
-          var directory = target.getParent();
-          if (Files.exists(source) && directory != null && !directory.equals(root)) {
-            createDirectory(directory);
+          try (var source = root.openParent(from);
+              var target =
+                  Files.exists(source.entry(from), NOFOLLOW_LINKS)
+                      ? openOrCreateParent(root, to)
+                      : root.openParent(to)) {
+            // ATOMIC_MOVE fails instead of copying if the target is on another file system.
+            Files.move(source.entry(from), target.entry(to), ATOMIC_MOVE);
           }
-          // ATOMIC_MOVE fails instead of copying if the target is on another file system.
-          Files.move(source, target, ATOMIC_MOVE);
         });
   }
 
   @Override
   public Space space() throws DriverException {
-    return callIo(
-        "",
-        () -> {
-          // Avoids FileStore, which needs a mount table that a chroot may lack.
-          var directory = resolve("").toRealPath().toFile();
-          return new Space(
-              directory.getTotalSpace(), directory.getUsableSpace(), statVfs.freeInodes(root));
-        });
+    return callOnAnyRoot(handle -> {
+      var directory = handle.path().toFile();
+      return new Space(
+          directory.getTotalSpace(), directory.getUsableSpace(), statVfs.freeInodes(handle.path()));
+    });
   }
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return callIo(directory, () -> Files.isWritable(resolve(directory)));
+    return test(directory, Files::isWritable);
   }
 
   @Override
   public boolean isOpenForWriting(String name) throws DriverException {
-    return OpenWriterDetector.isOpenForWriting(resolve(name));
+    return test(name, OpenWriterDetector::isOpenForWriting);
+  }
+
+  /// Returns false for a file that is missing or inaccessible.
+  private boolean test(String name, Predicate<Path> condition) throws DriverException {
+    try {
+      return callOnFile(name, file -> condition.test(file.path()));
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   @Override
   public @Nullable WatchHandle watch(String directory, Consumer<Change> listener)
       throws DriverException {
-    var path = resolve(directory);
     return callIo(
         directory,
-        () -> files.add(directory, LocalDirectoryWatcher.start(path, directory, listener, files)));
+        () -> files.add(directory, LocalDirectoryWatcher.start(this, directory, listener, files)));
   }
 
   @Override
@@ -408,24 +527,118 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     files.closeAll();
   }
 
-  private Path resolve(String name) throws DriverException {
+  private void run(String name, HandleAction action) throws DriverException {
+    call(
+        name,
+        root -> {
+          action.run(root);
+          return true;
+        });
+  }
+
+  private <T extends @Nullable Object> T callOnFile(String name, HandleFunction<T> operation)
+      throws DriverException {
+    return call(
+        name,
+        root -> {
+          try (var file = root.open(name)) {
+            return operation.apply(file);
+          }
+        });
+  }
+
+  final <T> T callInDirectory(String directory, HandleFunction<T> operation)
+      throws DriverException {
+    return call(
+        directory,
+        root -> {
+          try (var handle = root.openDirectory(directory)) {
+            return operation.apply(handle);
+          }
+        });
+  }
+
+  /// Passes the root to an operation on `name`.
+  final <T extends @Nullable Object> T call(String name, HandleFunction<T> operation)
+      throws DriverException {
+    requireUsable(name);
+    return callInRoot(name, true, operation);
+  }
+
+  /// Passes the root to an operation that describes it, even if it is not the expected one.
+  private <T> T callOnAnyRoot(HandleFunction<T> operation) throws DriverException {
+    requireUsable("");
+    try {
+      return callInRoot("", false, operation);
+    } catch (DriverException e) {
+      if (e.getCause() instanceof NotDirectoryException && Files.exists(root)) {
+        throw new DriverException(new DriverError.Io("", "not a directory"), e);
+      }
+      throw e;
+    }
+  }
+
+  private void requireUsable(String name) throws DriverException {
     files.requireOpen(name);
     PathValidator.validate(name);
     requireMounted(name);
-    try {
-      return name.isEmpty() ? root : LocalFileNameCodec.resolve(root, name);
-    } catch (InvalidPathException e) {
+  }
+
+  /// If another NFS client has replaced a file or directory, the kernel repeats the lookup of a
+  /// path, but cannot do so for a handle. The operation is therefore repeated once here.
+  private <T extends @Nullable Object> T callInRoot(
+      String name, boolean requireExpected, HandleFunction<T> operation) throws DriverException {
+    for (boolean retried = false; ; retried = true) {
+      try (var handle = PathHandle.openRoot(root)) {
+        if (!isExpectedRoot(handle) && requireExpected) {
+          throw new DriverException(
+              new DriverError.Disconnected(
+                  "", "the root is a different directory than the registered one"));
+        }
+        return operation.apply(handle);
+      } catch (IOException e) {
+        if (retried || !ErrnoMapper.isStaleLookup(e)) {
+          throw ErrnoMapper.toException(name, e);
+        }
+      } catch (InvalidPathException e) {
+        throw new DriverException(
+            new DriverError.InvalidName(name, "the file system cannot represent it"), e);
+      }
+    }
+  }
+
+  /// Fails if the [RootCheck] objects to the directory.
+  private boolean isExpectedRoot(PathHandle handle) throws IOException, DriverException {
+    var expected = expectation;
+    var key = handle.attributes().fileKey();
+    if (key.equals(expected.accepted().get())) {
+      return true;
+    }
+    var realPath = Files.readSymbolicLink(handle.path());
+    if (!Files.isSameFile(realPath, handle.path())) {
+      // It was moved just now, or belongs to another mount namespace.
       throw new DriverException(
-          new DriverError.InvalidName(name, "the file system cannot represent it"), e);
+          new DriverError.Disconnected("", "the root is not the directory at " + realPath));
+    }
+    requireAllowed(realPath);
+    if (expected.identity() != null && !expected.identity().equals(identityKey(identityOf(handle)))) {
+      return false;
+    }
+    expected.accepted().set(key);
+    return true;
+  }
+
+  private void requireAllowed(Path realPath) throws IOException, DriverException {
+    var problem = rootCheck.findProblem(realPath);
+    if (problem != null) {
+      throw new DriverException(new DriverError.Misconfigured("", problem));
     }
   }
 
   /// On Linux a directory can be opened for reading and fsynced like a file.
-  private static void force(@Nullable Path path) throws IOException {
-    if (path != null) {
-      try (var channel = FileChannel.open(path, READ)) {
-        channel.force(true);
-      }
+  private static void force(Path path) throws IOException {
+    try (var channel = FileChannel.open(path, READ)) {
+      channel.force(true);
     }
   }
 }

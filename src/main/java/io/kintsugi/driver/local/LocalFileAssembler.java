@@ -15,6 +15,7 @@ import java.io.EOFException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
@@ -26,11 +27,14 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   static final StorageDriver.RangeCopySupport RANGE_COPY =
       new StorageDriver.RangeCopySupport.ServerSide(1, 1 << 20);
 
-  record StagingPaths(Path tempPath, Path target) {}
+  /// The temporary file.
+  ///
+  /// @param key tells it from a file that another user has put in its place
+  record TempFile(String name, FileChannel channel, Object key) {}
 
   private final LocalDriver driver;
   private final String name;
-  private final StagingPaths paths;
+  private final TempFile temp;
   private final FileChannel file;
   private final @Nullable FileChannel base;
   private final OpenFileRegistry files;
@@ -40,14 +44,13 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   LocalFileAssembler(
       LocalDriver driver,
       String name,
-      StagingPaths paths,
-      FileChannel file,
+      TempFile temp,
       @Nullable FileChannel base,
       OpenFileRegistry files) {
     this.driver = driver;
     this.name = name;
-    this.paths = paths;
-    this.file = file;
+    this.temp = temp;
+    this.file = temp.channel();
     this.base = base;
     this.files = files;
   }
@@ -92,29 +95,48 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   @Override
   public StorageDriver.ReadHandle openStaged() throws DriverException {
     return new LocalFile.Reader(
-        name, callIo(name, () -> files.add(name, FileChannel.open(paths.tempPath(), READ))), files);
+        name, callOnTempFile(handle -> files.add(name, FileChannel.open(handle.path(), READ))), files);
   }
 
   @Override
-  public void setAttributes(UserFileAttributes attributes) {
-    LocalFileAttributes.write(paths.tempPath(), attributes);
+  public void setAttributes(UserFileAttributes attributes) throws DriverException {
+    callOnTempFile(handle -> {
+      LocalFileAttributes.write(handle, attributes);
+      return true;
+    });
   }
 
   @Override
   public void setModifiedTime(Instant time) throws DriverException {
-    runIo(name, () -> Files.setLastModifiedTime(paths.tempPath(), FileTime.from(time)));
+    callOnTempFile(handle -> Files.setLastModifiedTime(handle.path(), FileTime.from(time)));
+  }
+
+  private <T> T callOnTempFile(LocalDriver.HandleFunction<T> operation) throws DriverException {
+    return driver.call(
+        name,
+        root -> {
+          try (var handle = root.open(temp.name())) {
+            if (!temp.key().equals(handle.attributes().fileKey())) {
+              throw new NoSuchFileException(temp.name(), null, "replaced by another file");
+            }
+            return operation.apply(handle);
+          }
+        });
   }
 
   @Override
   public void publish() throws DriverException {
     flush();
-    runIo(
+    var time = callOnTempFile(handle -> handle.attributes().lastModifiedTime().toInstant());
+    driver.call(
         name,
-        () -> {
-          var time = Files.getLastModifiedTime(paths.tempPath()).toInstant();
-          Files.move(paths.tempPath(), paths.target(), ATOMIC_MOVE, REPLACE_EXISTING);
-          publishedTime = time;
+        root -> {
+          try (var parent = root.openParent(name)) {
+            return Files.move(
+                parent.entry(temp.name()), parent.entry(name), ATOMIC_MOVE, REPLACE_EXISTING);
+          }
         });
+    publishedTime = time;
   }
 
   /// The rename preserves the modification time, so a different time means a later write.
@@ -144,7 +166,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
       files.close(name, file);
     } finally {
       if (publishedTime == null) {
-        runIo(name, () -> Files.deleteIfExists(paths.tempPath()));
+        driver.discard(temp.name());
       }
     }
   }

@@ -18,8 +18,9 @@ final class LocalFileAttributes {
 
   private LocalFileAttributes() {}
 
-  static UserFileAttributes read(Path path) throws IOException {
-    var unix = Files.readAttributes(path, "unix:mode,uid,gid", NOFOLLOW_LINKS);
+  static UserFileAttributes read(PathHandle file) throws IOException {
+    var path = file.path();
+    var unix = Files.readAttributes(path, "unix:mode,uid,gid");
     return new UserFileAttributes(
         (Integer) Objects.requireNonNull(unix.get("mode")) & UserFileAttributes.MODE_BITS,
         (Integer) unix.get("uid"),
@@ -28,7 +29,8 @@ final class LocalFileAttributes {
   }
 
   /// The steps are ordered so that a refused one leaves less access, never more.
-  static void write(Path path, UserFileAttributes attributes) {
+  static void write(PathHandle file, UserFileAttributes attributes) {
+    var path = file.path();
     boolean sameGroup = trySet(path, "unix:gid", attributes.gid());
     boolean sameOwner = trySet(path, "unix:uid", attributes.uid());
     setExtended(path, attributes, name -> !UserFileAttributes.isAcl(name));
@@ -56,8 +58,8 @@ final class LocalFileAttributes {
       return false;
     }
     try {
-      if (!value.equals(Files.getAttribute(path, attribute, NOFOLLOW_LINKS))) {
-        Files.setAttribute(path, attribute, value, NOFOLLOW_LINKS);
+      if (!value.equals(Files.getAttribute(path, attribute))) {
+        Files.setAttribute(path, attribute, value);
       }
       return true;
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -20,7 +21,21 @@ final class LocalFileNameCodec {
   private static final int FIRST_ESCAPE = 0xEF80;
   private static final int LAST_ESCAPE = 0xEFFF;
 
+  /// The encoding that the JDK uses for file names.
+  private static final Charset NATIVE =
+      Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"), UTF_8);
+
   private LocalFileNameCodec() {}
+
+  static byte[] encode(String path) {
+    return path.getBytes(NATIVE);
+  }
+
+  /// Returns the last segment of a path as the kernel stores it.
+  static byte[] encodeFileName(Path path) {
+    var text = String.valueOf(path.getFileName());
+    return text.indexOf(REPLACEMENT_CHAR) < 0 ? encode(text) : rawFileName(path);
+  }
 
   /// Decodes the last segment of a path obtained from a directory listing.
   static String fileName(Path path) {

@@ -55,6 +55,12 @@ public final class ErrnoMapper {
     return new DriverException(classify(name, cause), cause);
   }
 
+  /// Returns whether an operation on a path, as opposed to a read, write or fsync, met an NFS file
+  /// handle that is no longer valid.
+  public static boolean isStaleLookup(IOException cause) {
+    return cause instanceof FileSystemException && describe(cause).contains("Stale file handle");
+  }
+
   private static DriverError classify(String name, IOException cause) {
     return switch (cause) {
       case NoSuchFileException _, NotDirectoryException _ -> new DriverError.NotFound(name);

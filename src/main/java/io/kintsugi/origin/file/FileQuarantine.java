@@ -111,7 +111,7 @@ public final class FileQuarantine {
 
   private Future<Boolean> hasSameContent(StorageDriver.ReadHandle existing) {
     return origin
-        .runChecked(() -> origin.driver().openRead(path), origin::closeAsync)
+        .runChecked(() -> FileStat.openRead(origin, path), origin::closeAsync)
         .compose(source -> {
           var existingBytes = ByteBuffer.allocate(READ_BYTES);
           var sourceBytes = ByteBuffer.allocate(READ_BYTES);
@@ -140,7 +140,7 @@ public final class FileQuarantine {
   private Future<Void> copyServerSide(String name) {
     return origin
         .runChecked(
-            () -> origin.driver().createAssembling(name, path, fingerprint.sizeBytes()),
+            () -> origin.driver().createAssembling(name, FileStat.contentPath(origin, path), fingerprint.sizeBytes()),
             origin::closeAsync)
         .compose(file ->
             forEachRange(
@@ -155,7 +155,7 @@ public final class FileQuarantine {
 
   private Future<Void> copyThroughNode(String name) {
     return origin
-        .runChecked(() -> origin.driver().openRead(path), origin::closeAsync)
+        .runChecked(() -> FileStat.openRead(origin, path), origin::closeAsync)
         .compose(source ->
             origin
                 .runChecked(

@@ -87,10 +87,11 @@ public final class FileRangeReader extends RangeStreamer {
   /// Checks the fingerprint before and after opening, to detect a concurrent replacement. Blocks.
   private static Optional<StorageDriver.ReadHandle> openIfUnchanged(
       FileOrigin origin, String path, Fingerprint fingerprint) throws DriverException {
-    if (!FileStat.fingerprint(origin, path).equals(fingerprint)) {
+    var target = FileStat.locate(origin, path, "");
+    if (!FileStat.fingerprint(target.entry()).equals(fingerprint)) {
       return Optional.empty();
     }
-    var file = origin.driver().openRead(path);
+    var file = origin.driver().openRead(target.path());
     boolean unchanged = false;
     try {
       unchanged =

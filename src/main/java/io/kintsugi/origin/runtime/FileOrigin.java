@@ -185,6 +185,10 @@ public final class FileOrigin extends AbstractOrigin {
     if (newState != rootState) {
       LOG.info("File origin root changed origin={} root={} reason={}", id(), newState, reason);
     }
+    if (registeredRoot != null) {
+      // The root could otherwise be swapped between its check and the operation.
+      driver.expectRoot(new StorageDriver.Identity(registeredRoot));
+    }
     rootState = newState;
     lastProbe = result;
     var space =

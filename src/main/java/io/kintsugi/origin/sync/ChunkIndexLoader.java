@@ -94,7 +94,7 @@ final class ChunkIndexLoader {
     var builder = new ChunkIndexBuilder(chunkSizes);
     return FileStat.awaitStableFingerprint(origin, fingerprint)
         .compose(_ ->
-            origin.runChecked(() -> origin.driver().openRead(request.path()), origin::closeAsync))
+            origin.runChecked(() -> FileStat.openRead(origin, request.path()), origin::closeAsync))
         .compose(
             file -> readAll(file, fingerprint, builder).onComplete(_ -> origin.closeAsync(file)))
         .compose(_ -> origin.run(() -> finish(fingerprint, builder, indexBytes)))

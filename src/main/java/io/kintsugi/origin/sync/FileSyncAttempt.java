@@ -74,12 +74,12 @@ final class FileSyncAttempt {
 
   Future<Void> run(List<Piece> pieces, SyncObserver observer) {
     var path = request.path();
-    var basePath = base.reused() ? path : null;
     return origin
         .runChecked(
             () ->
                 origin.withDirectoriesPinned(() -> {
                   createDirectories();
+                  var basePath = base.reused() ? FileStat.contentPath(origin, path) : null;
                   var driver = origin.driver();
                   return inheritance.protect(
                       origin, driver.createAssembling(path, basePath, chunkIndex().sizeBytes()));
@@ -156,7 +156,7 @@ final class FileSyncAttempt {
 
   private Future<Void> verifyPublished(List<Piece> pieces) {
     return origin
-        .runChecked(() -> origin.driver().openRead(request.path()), origin::closeAsync)
+        .runChecked(() -> FileStat.openRead(origin, request.path()), origin::closeAsync)
         .compose(reader -> verify(reader, pieces));
   }
 

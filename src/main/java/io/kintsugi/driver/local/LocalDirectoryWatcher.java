@@ -1,4 +1,4 @@
-package io.kintsugi.driver.watch;
+package io.kintsugi.driver.local;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
@@ -7,6 +7,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
 import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.driver.TempFileNames;
@@ -23,7 +24,10 @@ import java.nio.file.Path;
 import java.nio.file.WatchEvent;
 import java.nio.file.WatchKey;
 import java.nio.file.WatchService;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 
@@ -31,48 +35,48 @@ import java.util.function.Consumer;
 ///
 /// A new directory is registered first and then listed, so files created before the registration
 /// are reported too, possibly twice.
-public final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, Closeable {
+final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, Closeable {
   private static final long JOIN_MILLIS = 5_000;
 
   private final WatchService service;
-  private final Path root;
+  private final LocalDriver driver;
   private final String name;
   private final Consumer<Change> listener;
   private final OpenFileRegistry files;
 
   /// The current path of each key; a moved directory keeps its key. Confined to the watch thread
   /// after startup.
-  private final Map<WatchKey, Path> directories = new HashMap<>();
+  private final Map<WatchKey, String> directories = new HashMap<>();
 
   private final Thread thread;
   private volatile boolean closed;
 
   private LocalDirectoryWatcher(
       WatchService service,
-      Path root,
+      LocalDriver driver,
       String name,
       Consumer<Change> listener,
       OpenFileRegistry files) {
     this.service = service;
-    this.root = root;
+    this.driver = driver;
     this.name = name;
     this.listener = listener;
     this.files = files;
-    thread = Thread.ofPlatform().daemon().name("watch-" + root.getFileName()).unstarted(this::run);
+    thread = Thread.ofPlatform().daemon().name("watch-" + driver.root().getFileName()).unstarted(this::run);
   }
 
   /// Registers the whole tree before returning.
-  public static LocalDirectoryWatcher start(
-      Path root, String name, Consumer<Change> listener, OpenFileRegistry files)
-      throws IOException {
-    var service = root.getFileSystem().newWatchService();
-    var watch = new LocalDirectoryWatcher(service, root, name, listener, files);
+  static LocalDirectoryWatcher start(
+      LocalDriver driver, String name, Consumer<Change> listener, OpenFileRegistry files)
+      throws IOException, DriverException {
+    var service = driver.root().getFileSystem().newWatchService();
+    var watch = new LocalDirectoryWatcher(service, driver, name, listener, files);
     try {
-      watch.register(root, false);
+      watch.register(name, false);
       if (watch.directories.isEmpty()) {
-        throw new NoSuchFileException(root.toString());
+        throw new NoSuchFileException(name);
       }
-    } catch (IOException e) {
+    } catch (DriverException | IOException e) {
       service.close();
       throw e;
     }
@@ -80,33 +84,43 @@ public final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, C
     return watch;
   }
 
-  private void register(Path directory, boolean emitEvents) throws IOException {
-    try {
-      directories.put(
-          directory.register(service, ENTRY_CREATE, ENTRY_MODIFY, ENTRY_DELETE), directory);
-    } catch (NoSuchFileException | NotDirectoryException e) {
-      // Already deleted. The parent's watch reports that.
-      return;
-    }
-    try (var entries = Files.newDirectoryStream(directory)) {
-      for (var entry : entries) {
-        visit(entry, emitEvents);
+  private void register(String top, boolean emitEvents) throws DriverException {
+    var pending = new ArrayDeque<>(List.of(top));
+    while (!pending.isEmpty()) {
+      var directory = pending.pop();
+      try {
+        pending.addAll(
+            driver.callInDirectory(directory, handle -> register(directory, handle, emitEvents)));
+      } catch (DriverException e) {
+        // If it is already deleted, the parent's watch reports that.
+        if (!(e.error() instanceof DriverError.NotFound)) {
+          throw e;
+        }
       }
-    } catch (NoSuchFileException | NotDirectoryException e) {
-      return;
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
     }
   }
 
-  private void visit(Path entry, boolean emitEvents) throws IOException {
-    boolean directory = Files.isDirectory(entry, NOFOLLOW_LINKS);
-    if (emitEvents) {
-      emit(new Change.Updated(toDriverPath(entry), directory));
+  /// Returns the subdirectories.
+  private List<String> register(String directory, PathHandle handle, boolean emitEvents)
+      throws IOException {
+    directories.put(
+        handle.path().register(service, ENTRY_CREATE, ENTRY_MODIFY, ENTRY_DELETE), directory);
+    var subdirectories = new ArrayList<String>();
+    try (var entries = Files.newDirectoryStream(handle.path())) {
+      for (var entry : entries) {
+        var path = childPath(directory, entry);
+        boolean isDirectory = Files.isDirectory(entry, NOFOLLOW_LINKS);
+        if (emitEvents) {
+          emit(new Change.Updated(path, isDirectory));
+        }
+        if (isDirectory) {
+          subdirectories.add(path);
+        }
+      }
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
     }
-    if (directory) {
-      register(entry, emitEvents);
-    }
+    return subdirectories;
   }
 
   private void run() {
@@ -133,38 +147,48 @@ public final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, C
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       fail(new DriverError.Disconnected(name, "interrupted"));
-    } catch (IOException e) {
-      fail(ErrnoMapper.toException(name, e).error());
+    } catch (DriverException e) {
+      fail(e.error());
     }
   }
 
-  private void handle(Path directory, WatchEvent<?> event) throws IOException {
+  private void handle(String directory, WatchEvent<?> event) throws DriverException {
     if (event.kind().equals(OVERFLOW)) {
       // The lost events may include new directories, so register again before reporting.
       register(directory, false);
-      emit(new Change.Overflowed(toDriverPath(directory)));
+      emit(new Change.Overflowed(directory));
       return;
     }
     if (!(event.context() instanceof Path child) || TempFileNames.isTemporary(child.toString())) {
       return;
     }
-    var path = directory.resolve(child);
+    var path = childPath(directory, child);
     if (event.kind().equals(ENTRY_DELETE)) {
       unregister(path);
-      emit(new Change.Deleted(toDriverPath(path)));
-    } else if (event.kind().equals(ENTRY_CREATE)) {
-      visit(path, true);
-    } else {
-      emit(new Change.Updated(toDriverPath(path), Files.isDirectory(path, NOFOLLOW_LINKS)));
+      emit(new Change.Deleted(path));
+      return;
+    }
+    boolean isDirectory = isDirectory(path);
+    emit(new Change.Updated(path, isDirectory));
+    if (isDirectory && event.kind().equals(ENTRY_CREATE)) {
+      register(path, true);
+    }
+  }
+
+  private boolean isDirectory(String path) {
+    try {
+      return driver.callInDirectory(path, _ -> true);
+    } catch (DriverException _) {
+      return false;
     }
   }
 
   /// Stops watching a deleted or moved subtree, unless it was already registered under a new path.
-  private void unregister(Path deleted) {
+  private void unregister(String deleted) {
     directories
         .entrySet()
         .removeIf(entry -> {
-          boolean below = entry.getValue().startsWith(deleted);
+          boolean below = (entry.getValue() + "/").startsWith(deleted + "/");
           if (below) {
             entry.getKey().cancel();
           }
@@ -172,12 +196,9 @@ public final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, C
         });
   }
 
-  private String toDriverPath(Path path) {
-    var relativePath = root.relativize(path).toString();
-    if (relativePath.isEmpty()) {
-      return name;
-    }
-    return name.isEmpty() ? relativePath : name + "/" + relativePath;
+  private static String childPath(String directory, Path entry) {
+    var fileName = LocalFileNameCodec.fileName(entry);
+    return directory.isEmpty() ? fileName : directory + "/" + fileName;
   }
 
   private void emit(Change change) {
