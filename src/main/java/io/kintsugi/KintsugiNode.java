@@ -476,6 +476,10 @@ final class KintsugiNode {
     }
   }
 
+  private static JsonArray toJson(List<Path> paths) {
+    return new JsonArray(paths.stream().map(Path::toString).toList());
+  }
+
   private static void addOriginConfig(JsonObject json, NodeConfig config) {
     var list = new JsonArray();
     for (var origin : config.origins()) {
@@ -498,6 +502,10 @@ final class KintsugiNode {
               .put("weight", origin.weight())
               .put("role", Objects.toString(origin.role(), null)));
     }
+    var access = config.originAccess();
+    json.put("nodeFiles", toJson(config.protectedFiles()))
+        .put("credentialDirs", toJson(access.credentialDirs()))
+        .put("allowedRoots", access.allowedRoots() == null ? null : toJson(access.allowedRoots()));
     var pool = config.pool();
     json.put("keyFile", keyFile(config).toString())
         .put("dataDir", config.dataDir().toString())

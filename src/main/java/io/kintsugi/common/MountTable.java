@@ -1,14 +1,18 @@
 package io.kintsugi.common;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 
 /// Queries `/proc/self/mountinfo`, which does not touch the mounts and so cannot hang on them.
 /// Paths must be absolute and free of symlinks.
 public final class MountTable {
   private static final Path MOUNTINFO = Path.of("/proc/self/mountinfo");
+  private static final int DEVICE_FIELD = 2;
   private static final int ROOT_FIELD = 3;
   private static final int MOUNT_POINT_FIELD = 4;
 
@@ -24,7 +28,34 @@ public final class MountTable {
     }
   }
 
+  /// A mount and its place.
+  ///
+  /// @param device `major:minor`, the same for all mounts of one file system
+  public record Entry(Path mountPoint, String device, Mount mount) {}
+
   private MountTable() {}
+
+  /// Returns all mounts. Of several at one path, the last is visible.
+  public static List<Entry> entries() throws IOException {
+    // A mount point need not be valid UTF-8.
+    return parseEntries(new String(Files.readAllBytes(MOUNTINFO), StandardCharsets.UTF_8));
+  }
+
+  public static List<Entry> parseEntries(String mountInfo) {
+    var entries = new ArrayList<Entry>();
+    for (var line : mountInfo.lines().toList()) {
+      var fields = List.of(line.split(" ", -1));
+      if (fields.size() > MOUNT_POINT_FIELD) {
+        try {
+          var mountPoint = Path.of(unescape(fields.get(MOUNT_POINT_FIELD)));
+          entries.add(new Entry(mountPoint, fields.get(DEVICE_FIELD), toMount(fields)));
+        } catch (InvalidPathException _) {
+          // No path of this process can name it in the current locale.
+        }
+      }
+    }
+    return entries;
+  }
 
   public static boolean isMounted(Path mountPoint) throws IOException {
     return !mountsAt(mountPoint).isEmpty();

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Secret;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -54,6 +55,7 @@ public record NodeConfig(
     S3ProtocolConfig s3Protocol,
     @Nullable String postgresUri,
     List<OriginDefinition> origins,
+    OriginAccessLimits originAccess,
     PoolConfig pool,
     @Nullable Long checkTimeoutMillis,
     Map<String, Integer> unhealthyThresholds,
@@ -129,6 +131,7 @@ public record NodeConfig(
         s3Protocol,
         postgresUri,
         paths.origins,
+        next.originAccess,
         next.pool,
         next.checkTimeoutMillis,
         next.unhealthyThresholds,
@@ -173,6 +176,23 @@ public record NodeConfig(
 
   public Path clusterKeyFile() {
     return Objects.requireNonNullElse(secrets.clusterKeyFile(), dataDir.resolve("cluster.key"));
+  }
+
+  /// Returns the files with secrets or settings, which no origin may contain.
+  public List<Path> protectedFiles() {
+    var files = new ArrayList<>(originAccess.sourceFiles());
+    files.add(clusterKeyFile());
+    files.add(verticlesFile);
+    if (tls != null) {
+      files.addAll(List.of(tls.certificateFile(), tls.keyFile()));
+    }
+    if (cluster != null) {
+      files.add(cluster.certificatesDir().resolve("node.key"));
+    }
+    if (s3SecretFile != null) {
+      files.add(s3SecretFile);
+    }
+    return files;
   }
 
   public List<OriginDefinition> shardOrigins() {

@@ -8,6 +8,7 @@ import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.web.DurationFormat;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -124,6 +125,7 @@ public sealed class NodeOptions permits ServeOptions {
 
   public NodeConfig resolve(Map<String, String> env) {
     var file = TomlConfig.load(config, env);
+    var configFile = TomlConfig.locate(config, env);
     var server = Optional.ofNullable(file.server());
     var s3 = Optional.ofNullable(file.s3());
     var dataDir =
@@ -172,6 +174,7 @@ public sealed class NodeOptions permits ServeOptions {
         S3ProtocolConfig.resolve(env, file.s3()),
         resolvePostgresUri(env, file),
         resolveOrigins(env, file, dataDir),
+        OriginAccessLimits.resolve(env, file, Files.exists(configFile) ? configFile : null),
         OriginConfigParser.parsePool(file),
         OriginConfigParser.checkTimeoutMillis(file),
         OriginConfigParser.unhealthyThresholds(file),

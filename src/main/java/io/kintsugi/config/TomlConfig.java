@@ -39,11 +39,12 @@ record TomlConfig(
     @Nullable Cache cache,
     @JsonProperty("mount_point") @Nullable String mountPoint,
     @JsonProperty("cache_dir") @Nullable String cacheDir,
+    @JsonProperty("origin_access") @Nullable OriginAccess originAccess,
     @Nullable List<OriginTable> origins) {
   static final TomlConfig EMPTY =
       new TomlConfig(
           null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-          null);
+          null, null);
 
   record Server(
       @Nullable List<String> hosts,
@@ -113,6 +114,10 @@ record TomlConfig(
       @Nullable String content,
       @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
       @JsonProperty("content_cache_gb") @Nullable Integer contentCacheGb) {}
+
+  record OriginAccess(
+      @JsonProperty("allowed_roots") @Nullable List<String> allowedRoots,
+      @JsonProperty("credential_dirs") @Nullable List<String> credentialDirs) {}
 
   /// One `[[origins]]` entry. Keys without a field are driver settings.
   static final class OriginTable {

@@ -131,8 +131,8 @@ public interface StorageDriver extends AutoCloseable {
   default void restrict(RootCheck check, int deniedModeBits) {}
 
   /// Makes operations on names fail with [DriverError.Disconnected] unless the root that they
-  /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at the
-  /// next operation. Does not block.
+  /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at
+  /// the next operation. Does not block.
   default void expectRoot(Identity identity) {}
 
   /// Returns the root's identity. Fails with [DriverError.NotFound] if the root does not exist.

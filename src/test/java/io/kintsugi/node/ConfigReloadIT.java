@@ -52,6 +52,13 @@ class ConfigReloadIT {
     return node.rest().get("/api/v1/origins").path("origins").findValuesAsText("id");
   }
 
+  /// Returns the reason why the directory is refused as a file origin.
+  private static String addTree(RunningNode node, Path path) throws Exception {
+    var origin =
+        JsonObject.of("id", "x", "kind", "local", "role", "files", "path", path.toString());
+    return node.rest().expectError("POST", "/api/v1/origins", origin.encode(), 409);
+  }
+
   @Test
   @Tag("smoke")
   void watchAppliesOriginsAndSettings() throws Exception {
@@ -76,6 +83,8 @@ class ConfigReloadIT {
           strategy = "LeastLoaded"
           [health]
           per_origin_thresholds = { local = 4 }
+          [origin_access]
+          allowed_roots = ["/mnt/none"]
           """;
 
       Files.createDirectories(directory.resolve("used/photos"));
@@ -96,6 +105,8 @@ class ConfigReloadIT {
       assertThat(rest.get("/api/v1/origins/a/health").path("fall").asInt()).isEqualTo(4);
       assertThat(rest.get("/api/v1/gc").path("grace_ms").asLong()).isEqualTo(3_600_000);
       assertThat(rest.get("/api/v1/cache").toString()).contains("\"all\"", "1000000000");
+      assertThat(addTree(node, directory.resolve("used"))).contains("allowed_roots");
+      assertThat(addTree(node, directory.resolve("data/postgres"))).contains("data directory");
       s3.createBucket("after");
       assertThat(rest.get("/api/v1/buckets/after").toString()).contains("LeastLoaded");
       s3.put("after", "key", CONTENT);

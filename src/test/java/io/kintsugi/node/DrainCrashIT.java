@@ -28,6 +28,7 @@ class DrainCrashIT {
           + " WHERE s.live AND l.origin_id = 'disk-3'";
 
   @TempDir private static Path data;
+  @TempDir private static Path disks;
 
   private static long count(String sql) throws Exception {
     return Long.parseLong(new NodeDatabase(data).query(sql).getFirst());
@@ -60,7 +61,7 @@ class DrainCrashIT {
           .post(
               "/api/v1/origins",
               "{\"id\":\"disk-9\",\"origin_type\":\"local\",\"path\":\"%s\"}"
-                  .formatted(data.resolve("ninth")));
+                  .formatted(disks.resolve("ninth")));
       long before = count(REMAINING_SHARD_COUNT);
       assertThat(before).isPositive();
       // Slow the drain down so that the kill interrupts it.

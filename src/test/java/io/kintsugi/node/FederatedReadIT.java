@@ -158,7 +158,7 @@ class FederatedReadIT {
                 "POST",
                 "/api/v1/origins",
                 "{\"id\":\"x\",\"origin_type\":\"local\",\"role\":\"files\",\"path\":\"%s\"}"
-                    .formatted(data.resolve("no-such-folder")),
+                    .formatted(data.resolveSibling("no-such-folder")),
                 409))
         .contains("root directory does not exist");
     assertThat(

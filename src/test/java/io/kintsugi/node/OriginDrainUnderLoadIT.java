@@ -35,6 +35,7 @@ class OriginDrainUnderLoadIT {
           + " WHERE s.live AND v.key LIKE 'before/%'";
 
   @TempDir private static Path data;
+  @TempDir private static Path disks;
   private final Map<String, Integer> written = new ConcurrentHashMap<>();
   private final List<String> errors = new CopyOnWriteArrayList<>();
   private final AtomicBoolean stopped = new AtomicBoolean();
@@ -110,7 +111,7 @@ class OriginDrainUnderLoadIT {
       threads.add(startReader(node));
       var lostShardCounts = new CopyOnWriteArrayList<Long>();
       try {
-        var ninth = data.resolve("ninth");
+        var ninth = disks.resolve("ninth");
         var created =
             node.rest()
                 .post(
@@ -168,7 +169,7 @@ class OriginDrainUnderLoadIT {
                   "POST",
                   "/api/v1/origins",
                   "{\"id\":\"disk-3\",\"origin_type\":\"local\",\"path\":\"%s\"}"
-                      .formatted(data.resolve("other")),
+                      .formatted(disks.resolve("other")),
                   409);
       assertThat(reAddError).contains("removed");
     }
@@ -182,7 +183,7 @@ class OriginDrainUnderLoadIT {
       assertThat(ids).contains("disk-9ours").noneMatch(id -> id.startsWith("disk-3")).hasSize(8);
       check(store, "before/1");
       assertThat(errors).isEmpty();
-      assertThat(Files.exists(data.resolve("ninth"))).isTrue();
+      assertThat(Files.exists(disks.resolve("ninth"))).isTrue();
     }
   }
 }

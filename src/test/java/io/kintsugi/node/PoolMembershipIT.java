@@ -41,6 +41,7 @@ class PoolMembershipIT {
           + " WHERE s.live AND l.state = 'landed' AND l.origin_id = '%s'";
 
   @TempDir private static Path data;
+  @TempDir private static Path disks;
   private RunningNode node;
   private ClientTraffic traffic;
 
@@ -102,7 +103,7 @@ class PoolMembershipIT {
             .post(
                 "/api/v1/origins",
                 "{\"id\":\"disk-9\",\"origin_type\":\"local\",\"path\":\"%s\"}"
-                    .formatted(data.resolve("ninth")));
+                    .formatted(disks.resolve("ninth")));
     assertThat(created.path("marker").asText()).isEqualTo("ours");
     await("writes reach the new origin")
         .atMost(TIMEOUT)

@@ -26,6 +26,7 @@ import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.testing.TopologyFixture;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -46,7 +47,7 @@ class OriginDirectoryTest {
         new OriginFixture(vertx, directory)
             .with("clustered", true)
             .with("node", "a")
-            .with("dataDir", directory.toString());
+            .with("dataDir", Files.createDirectory(directory.resolve("data")).toString());
   }
 
   private OriginDefinition definition(String id, OriginKind kind) {

@@ -559,8 +559,12 @@ class OriginRegistryTest {
   void unwritablePathIsRejectedAndItsIdStaysAvailable() throws Exception {
     fixture.origin("disk-1").start();
     // Not even root can create a directory here.
-    var unwritable = OriginDefinition.of("disk-2", OriginKind.LOCAL, Map.of("path", "/proc/disk"));
-    assertFails(CONFLICT, () -> create(unwritable), "/proc/disk", "not writable");
+    var unwritable =
+        OriginDefinition.of(
+            "disk-2",
+            OriginKind.LOCAL,
+            Map.of("path", Files.createFile(directory.resolve("file")) + "/disk"));
+    assertFails(CONFLICT, () -> create(unwritable), "file/disk", "not writable");
     assertThat(fixture.registry.definitions).isEmpty();
     assertThat(create(local("disk-2")).state().writable()).isTrue();
   }

@@ -203,7 +203,8 @@ class OriginReloadTest {
 
   @Test
   void clusterNodeClaimsAndReleasesItsDisks() throws Exception {
-    fixture.with("clustered", true).with("node", "a").with("dataDir", directory.toString());
+    var data = Files.createDirectory(directory.resolve("data"));
+    fixture.with("clustered", true).with("node", "a").with("dataDir", data.toString());
     file().origin("one").origin("two").start();
     file().origin("one").origin("three").reload();
     assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-one", "a-three");

@@ -23,7 +23,8 @@ final class OriginFieldsHelp implements IModelTransformer {
         watch            true, or a polling interval such as 60s
 
       Pass a credential with --credential-file NAME=FILE, or let the node read it
-      with the field NAME_file or NAME_env.
+      with the field NAME_file (a file in origin_access.credential_dirs) or NAME_env
+      (a variable that starts with KINTSUGI_ORIGIN_).
       """;
 
   @Override

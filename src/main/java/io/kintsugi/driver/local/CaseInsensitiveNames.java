@@ -1,7 +1,5 @@
 package io.kintsugi.driver.local;
 
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.support.PathValidator;

@@ -20,8 +20,8 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.Set;
 
-/// The Linux calls behind [PathHandle]. They fail with the exceptions that the JDK uses for the same
-/// errors. An `entry` is a path of which only the last segment is passed to the kernel.
+/// The Linux calls behind [PathHandle]. They fail with the exceptions that the JDK uses for the
+/// same errors. An `entry` is a path of which only the last segment is passed to the kernel.
 final class DescriptorCalls {
   private static final String ARCHITECTURE = System.getProperty("os.arch");
   private static final boolean ARM_FLAGS = Set.of("aarch64", "ppc64le").contains(ARCHITECTURE);

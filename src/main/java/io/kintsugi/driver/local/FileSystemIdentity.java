@@ -1,7 +1,5 @@
 package io.kintsugi.driver.local;
 
-import io.kintsugi.driver.DriverError;
-import io.kintsugi.driver.DriverException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -11,7 +11,6 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.support.ErrnoMapper;
 import io.kintsugi.driver.support.OpenFileRegistry;
 import java.io.Closeable;
 import java.io.IOException;
@@ -19,7 +18,6 @@ import java.nio.file.ClosedWatchServiceException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.WatchEvent;
 import java.nio.file.WatchKey;
@@ -62,7 +60,11 @@ final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, Closeabl
     this.name = name;
     this.listener = listener;
     this.files = files;
-    thread = Thread.ofPlatform().daemon().name("watch-" + driver.root().getFileName()).unstarted(this::run);
+    thread =
+        Thread.ofPlatform()
+            .daemon()
+            .name("watch-" + driver.root().getFileName())
+            .unstarted(this::run);
   }
 
   /// Registers the whole tree before returning.

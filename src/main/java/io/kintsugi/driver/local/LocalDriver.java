@@ -4,7 +4,6 @@ import static io.kintsugi.driver.support.ErrnoMapper.callIo;
 import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
-import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -31,13 +30,10 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.NotLinkException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -317,7 +313,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
               tempName,
               mode,
               (handle, channel) ->
-                  new LocalFileAssembler.TempFile(tempName, channel, handle.attributes().fileKey()));
+                  new LocalFileAssembler.TempFile(
+                      tempName, channel, handle.attributes().fileKey()));
       return new LocalFileAssembler(this, name, temp, baseChannel, files);
     } catch (DriverException e) {
       if (baseChannel != null) {
@@ -621,14 +618,15 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           new DriverError.Disconnected("", "the root is not the directory at " + realPath));
     }
     requireAllowed(realPath);
-    if (expected.identity() != null && !expected.identity().equals(identityKey(identityOf(handle)))) {
+    if (expected.identity() != null
+        && !expected.identity().equals(identityKey(identityOf(handle)))) {
       return false;
     }
     expected.accepted().set(key);
     return true;
   }
 
-  private void requireAllowed(Path realPath) throws IOException, DriverException {
+  void requireAllowed(Path realPath) throws IOException, DriverException {
     var problem = rootCheck.findProblem(realPath);
     if (problem != null) {
       throw new DriverException(new DriverError.Misconfigured("", problem));

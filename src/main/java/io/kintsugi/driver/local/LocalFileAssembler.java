@@ -1,6 +1,5 @@
 package io.kintsugi.driver.local;
 
-import static io.kintsugi.driver.support.ErrnoMapper.callIo;
 import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
@@ -16,7 +15,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -95,7 +93,9 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   @Override
   public StorageDriver.ReadHandle openStaged() throws DriverException {
     return new LocalFile.Reader(
-        name, callOnTempFile(handle -> files.add(name, FileChannel.open(handle.path(), READ))), files);
+        name,
+        callOnTempFile(handle -> files.add(name, FileChannel.open(handle.path(), READ))),
+        files);
   }
 
   @Override

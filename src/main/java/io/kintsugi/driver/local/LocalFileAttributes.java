@@ -1,7 +1,5 @@
 package io.kintsugi.driver.local;
 
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-
 import io.kintsugi.contract.origin.UserFileAttributes;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -32,6 +32,17 @@ public final class MountedDriver extends LocalDriver {
     }
   }
 
+  /// The server controls the part of the root's path below the mount point, and could make it a
+  /// link to a directory of this machine.
+  @Override
+  void requireAllowed(Path realPath) throws IOException, DriverException {
+    if (mountPoint != null && root().startsWith(mountPoint) && !realPath.startsWith(mountPoint)) {
+      throw new DriverException(
+          new DriverError.Misconfigured("", "a link leads out of the mount at " + mountPoint));
+    }
+    super.requireAllowed(realPath);
+  }
+
   /// Network mounts have no stable id or device number, so the mount source identifies them.
   @Override
   String identityKey(FileSystemIdentity identity) throws IOException {

@@ -18,8 +18,8 @@ import java.nio.file.attribute.BasicFileAttributes;
 /// Implementation note: a name is opened one segment at a time with `openat` and `O_PATH |
 /// O_NOFOLLOW`, which needs no read permission and does not wake a FIFO or device. The JDK then
 /// reaches the result as `/proc/self/fd/N`. `openat2` would save calls, but systemd's
-/// `RestrictSUIDSGID` and older container profiles block it, and `SecureDirectoryStream` can neither
-/// create directories nor set ACLs.
+/// `RestrictSUIDSGID` and older container profiles block it, and `SecureDirectoryStream` can
+/// neither create directories nor set ACLs.
 ///
 /// A handle belongs to one thread and one operation. Its paths must not be used after it is closed,
 /// because the number may then denote another file.

@@ -170,9 +170,7 @@ public final class DriverFactory {
   }
 
   private static OriginDefinition normalizePath(OriginDefinition definition) {
-    boolean hasLocalPath =
-        definition.kind() == OriginKind.LOCAL || definition.kind() == OriginKind.NFS;
-    if (!hasLocalPath) {
+    if (!hasLocalPath(definition)) {
       return definition;
     }
     var settings = new HashMap<>(definition.settings());
@@ -205,23 +203,27 @@ public final class DriverFactory {
     };
   }
 
-  /// Returns whether two locations are equal or nested. Such origins would modify each other's
-  /// files and fail together.
+  /// Returns whether two locations are equal or nested as written. Such origins would modify each
+  /// other's files and fail together. [OriginLocationGuard] also follows links and mounts.
   public static boolean overlaps(OriginDefinition a, OriginDefinition b) {
     var first = hierarchicalAddress(a);
     var second = hierarchicalAddress(b);
     return isWithin(first, second) || isWithin(second, first);
   }
 
-  /// Returns the location with the broadest component first, for prefix comparison.
   private static String hierarchicalAddress(OriginDefinition definition) {
-    var settings = definition.settings();
-    return definition.kind() == OriginKind.S3
-        ? settings.getOrDefault("endpoint", "s3:")
-            + "/"
-            + settings.get("bucket")
-            + withLeadingSlash(settings.getOrDefault("prefix", ""))
-        : location(definition);
+    return hasLocalPath(definition)
+        ? location(definition)
+        : RemoteAddresses.hierarchicalAddress(definition);
+  }
+
+  private static boolean hasLocalPath(OriginDefinition definition) {
+    return definition.kind() == OriginKind.LOCAL || definition.kind() == OriginKind.NFS;
+  }
+
+  /// Returns the origin's directory on this machine, or null if a server resolves its path.
+  public static @Nullable Path localPath(OriginDefinition definition) {
+    return hasLocalPath(definition) ? Path.of(location(definition)) : null;
   }
 
   private static boolean isWithin(String inner, String outer) {

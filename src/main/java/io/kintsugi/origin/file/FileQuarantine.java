@@ -140,7 +140,11 @@ public final class FileQuarantine {
   private Future<Void> copyServerSide(String name) {
     return origin
         .runChecked(
-            () -> origin.driver().createAssembling(name, FileStat.contentPath(origin, path), fingerprint.sizeBytes()),
+            () ->
+                origin
+                    .driver()
+                    .createAssembling(
+                        name, FileStat.contentPath(origin, path), fingerprint.sizeBytes()),
             origin::closeAsync)
         .compose(file ->
             forEachRange(

@@ -8,7 +8,6 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwners;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
-import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -189,7 +188,7 @@ public final class OriginDirectory {
         registry.findUntested(file.origins()).stream()
             .map(definition ->
                 registry
-                    .openDriver(definition, OriginCredentials.NONE)
+                    .openTrialDriver(definition, file.origins())
                     .compose(driver ->
                         preflight.checkAndClose(definition, driver, registry.isMoved(definition))))
             .toList());

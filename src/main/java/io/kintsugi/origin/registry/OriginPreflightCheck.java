@@ -68,6 +68,18 @@ public final class OriginPreflightCheck {
         : checkShardOrigin(definition, driver);
   }
 
+  /// Runs a check that may hang on the origin's mount, with the deadline of an operation.
+  Future<Void> runBlocking(OriginDefinition definition, Runnable check) {
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return executor
+        .run(() -> {
+          check.run();
+          return true;
+        })
+        .onComplete(_ -> executor.close())
+        .mapEmpty();
+  }
+
   /// Like [#check], but leaves the catalog unchanged, and closes the driver.
   ///
   /// @param moved whether the origin had another location, so that its root must be the known one

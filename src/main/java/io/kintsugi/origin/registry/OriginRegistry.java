@@ -25,6 +25,9 @@ import io.kintsugi.origin.config.CredentialCipher;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.OriginDefinitionMerger;
+import io.kintsugi.origin.config.OriginLocationGuard;
+import io.kintsugi.origin.config.OriginLocationGuard.Backend;
+import io.kintsugi.origin.config.OriginLocationGuard.KnownOrigins;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -74,6 +77,11 @@ public final class OriginRegistry {
   private final Set<String> lockedIds = new HashSet<>();
   private @Nullable Duration probeInterval;
   private final Set<String> configuredIds = new HashSet<>();
+  private final OriginLocationGuard guard;
+  private List<OriginDefinition> configuredDefinitions = List.of();
+
+  /// A copy for the I/O threads, on which drivers check their roots.
+  private volatile KnownOrigins knownOrigins = new KnownOrigins(List.of(), List.of());
 
   public OriginRegistry(
       RuntimeEnvironment env,
@@ -89,7 +97,12 @@ public final class OriginRegistry {
     this.driverFactory = driverFactory;
     this.cipher = new CredentialCipher(keys);
     this.hostFactory = hostFactory;
-    this.onStateChanged = onStateChanged;
+    this.guard = new OriginLocationGuard(config);
+    this.onStateChanged =
+        () -> {
+          refreshKnownOrigins();
+          onStateChanged.run();
+        };
   }
 
   Collection<OriginRegistryEntry> entries() {
@@ -138,9 +151,46 @@ public final class OriginRegistry {
     return configuredIds.contains(id);
   }
 
+  private KnownOrigins refreshKnownOrigins() {
+    var origins = new KnownOrigins(reachableDefinitions().toList(), configuredDefinitions);
+    knownOrigins = origins;
+    return origins;
+  }
+
+  private Stream<OriginDefinition> reachableDefinitions() {
+    return entries.values().stream()
+        .filter(entry -> entry.definition().kind().isShared() || entry.isHostedHere())
+        .map(OriginRegistryEntry::definition);
+  }
+
+  /// Returns a blocking task that runs [OriginLocationGuard#admit].
+  Runnable admissionCheck(Backend backend, @Nullable Backend previous) {
+    var origins = refreshKnownOrigins();
+    return () -> guard.admit(backend, previous, origins);
+  }
+
   Future<StorageDriver> openDriver(OriginDefinition definition, OriginCredentials credentials) {
+    refreshKnownOrigins();
+    return openDriver(definition, credentials, () -> knownOrigins);
+  }
+
+  /// Opens an origin of a configuration file that is not in effect yet.
+  Future<StorageDriver> openTrialDriver(OriginDefinition definition, ConfiguredOrigins file) {
+    var origins = new KnownOrigins(file.effective(), file.definitions());
+    return openDriver(definition, OriginCredentials.NONE, () -> origins);
+  }
+
+  private Future<StorageDriver> openDriver(
+      OriginDefinition definition, OriginCredentials credentials, Supplier<KnownOrigins> origins) {
     return vertx
-        .executeBlocking(() -> Optional.of(driverFactory.open(definition, credentials)), false)
+        .executeBlocking(
+            () -> {
+              OriginLocationGuard.requireNoRemoteShards(definition, origins.get());
+              var driver = driverFactory.open(definition, credentials);
+              guard.restrict(driver, definition, origins);
+              return Optional.of(driver);
+            },
+            false)
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
@@ -148,8 +198,12 @@ public final class OriginRegistry {
   ///
   /// @param ids all ids in the file
   /// @param definitions omits the origins that an operator has removed
+  /// @param effective the origins that this node reaches with this file, runtime ones included
   record ConfiguredOrigins(
-      Set<String> ids, List<OriginDefinition> definitions, StoredOrigins stored) {}
+      Set<String> ids,
+      List<OriginDefinition> definitions,
+      List<OriginDefinition> effective,
+      StoredOrigins stored) {}
 
   /// Checks a configuration file without changing anything.
   ///
@@ -176,7 +230,7 @@ public final class OriginRegistry {
           definitions.stream()
               .filter(definition -> !stored.defines(definition.id()))
               .forEach(definition -> requireNoOverlap(definition, effective.values(), stored));
-          return new ConfiguredOrigins(ids, definitions, stored);
+          return new ConfiguredOrigins(ids, definitions, List.copyOf(effective.values()), stored);
         });
   }
 
@@ -234,6 +288,7 @@ public final class OriginRegistry {
     configuredIds.forEach(id -> steps.add(removeUnconfigured(id)));
     configuredIds.clear();
     configuredIds.addAll(configured.ids());
+    configuredDefinitions = configured.definitions();
     for (var definition : configured.definitions()) {
       var entry =
           entries.computeIfAbsent(definition.id(), _ -> new OriginRegistryEntry(definition, 0));
@@ -279,6 +334,7 @@ public final class OriginRegistry {
   /// Passes a reloaded configuration of the feature to current and future hosts.
   public void reconfigureHosts(JsonObject reloaded) {
     config = reloaded;
+    guard.reconfigure(reloaded);
     entries.values().forEach(entry -> entry.reconfigure(reloaded));
   }
 
@@ -302,7 +358,9 @@ public final class OriginRegistry {
     }
     for (var other : findOverlapping(definition, others.stream())) {
       var message = "%s overlaps %s".formatted(describe(definition), describe(other));
-      if (definition.holdsFiles() ? !other.holdsFiles() : !initialized) {
+      // A remote file origin that exposes shards is refused when it is opened.
+      boolean exposesShards = !other.holdsFiles() && DriverFactory.localPath(definition) != null;
+      if (definition.holdsFiles() ? exposesShards : !initialized) {
         throw conflict(
             "Invalid configuration: " + message + ". Give each origin a separate location.");
       }
@@ -598,11 +656,7 @@ public final class OriginRegistry {
 
   /// Returns the other origins whose location equals, contains or is inside this one's.
   List<OriginDefinition> findOverlapping(OriginDefinition definition) {
-    return findOverlapping(
-        definition,
-        entries.values().stream()
-            .filter(entry -> entry.definition().kind().isShared() || entry.isHostedHere())
-            .map(OriginRegistryEntry::definition));
+    return findOverlapping(definition, reachableDefinitions());
   }
 
   private static List<OriginDefinition> findOverlapping(

@@ -33,8 +33,10 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.origin.config.CredentialReferenceCheck;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.config.OriginDefinitionMerger;
+import io.kintsugi.origin.config.OriginLocationGuard.Backend;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.Map;
@@ -144,8 +146,8 @@ public final class RegistryRequestHandler {
     return registry.runExclusive(
         id,
         () ->
-            registry
-                .openDriver(definition, request.credentials())
+            admit(new Backend(definition, request.credentials()), null)
+                .compose(_ -> registry.openDriver(definition, request.credentials()))
                 .compose(driver ->
                     preflightCheck
                         .check(definition, driver)
@@ -167,6 +169,17 @@ public final class RegistryRequestHandler {
                                   entry.onDeployFailed(KintsugiException.from(cause).text()));
                         }))
                 .compose(_ -> views.build(id)));
+  }
+
+  private Future<Void> admit(Backend backend, @Nullable Backend previous) {
+    boolean unchanged =
+        previous != null
+            && previous.definition().settings().equals(backend.definition().settings())
+            && previous.credentials().equals(backend.credentials());
+    return unchanged
+        ? Future.succeededFuture()
+        : preflightCheck.runBlocking(
+            backend.definition(), registry.admissionCheck(backend, previous));
   }
 
   /// Another node may have claimed a shared origin first.
@@ -216,6 +229,9 @@ public final class RegistryRequestHandler {
     var credentials =
         OriginDefinitionMerger.merge(entry.credentials(), request.change().credentials());
     validateCredentials(definition, credentials);
+    var previous = new Backend(entry.definition(), entry.credentials());
+    CredentialReferenceCheck.requireSuppliedAgain(
+        previous.definition(), previous.credentials(), definition, request.change().credentials());
     if (!DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()))) {
       requireNoOverlap(definition);
     }
@@ -227,20 +243,24 @@ public final class RegistryRequestHandler {
         .runExclusive(
             id,
             () ->
-                needsReopen && definition.enabled()
-                    ? reopen(entry, definition, credentials)
-                    : registry
-                        .save(definition, credentials, entry.version())
-                        .compose(version -> entry.update(definition, credentials, version))
-                        .compose(_ ->
-                            definition.enabled()
-                                ? Future.succeededFuture()
-                                : registry.undeploy(entry)))
+                admit(new Backend(definition, credentials), previous)
+                    .compose(_ ->
+                        needsReopen && definition.enabled()
+                            ? reopen(entry, definition, credentials)
+                            : saveChange(entry, definition, credentials)))
         .compose(_ -> {
           LOG.info("Origin changed origin={}", id);
           return registry.reload();
         })
         .compose(_ -> views.build(id));
+  }
+
+  private Future<Void> saveChange(
+      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials credentials) {
+    return registry
+        .save(definition, credentials, entry.version())
+        .compose(version -> entry.update(definition, credentials, version))
+        .compose(_ -> definition.enabled() ? Future.succeededFuture() : registry.undeploy(entry));
   }
 
   private Future<Void> reopen(

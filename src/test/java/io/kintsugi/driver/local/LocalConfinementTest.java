@@ -92,8 +92,7 @@ class LocalConfinementTest {
     Files.createSymbolicLink(path, target);
   }
 
-  private static void assertFails(
-      ThrowingCallable call, Class<?>... errors) {
+  private static void assertFails(ThrowingCallable call, Class<?>... errors) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             DriverException.class, e -> assertThat(e.error()).isInstanceOfAny(errors));
@@ -230,6 +229,14 @@ class LocalConfinementTest {
     Files.delete(root);
     Files.createSymbolicLink(root, outside.resolve("missing"));
     assertFails(driver::createRoot, DriverError.Misconfigured.class);
+  }
+
+  @Test
+  void rootBelowMountPointCannotLeadOutOfTheMount() throws Exception {
+    var mountPoint = Path.of("/proc");
+    var escaping = Path.of(mountPoint + "/self/root" + outside);
+    var mounted = new MountedDriver(new MountSettings(escaping, mountPoint));
+    assertFails(() -> mounted.remove("f"), DriverError.Misconfigured.class);
   }
 
   @Test

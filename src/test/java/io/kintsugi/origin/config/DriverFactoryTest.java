@@ -79,6 +79,22 @@ class DriverFactoryTest {
     assertThat(overlaps(OriginKind.S3, bucket, with(bucket, "endpoint", "http://t"))).isFalse();
   }
 
+  @Test
+  void remoteLocationsOverlapInEverySpelling() {
+    var sftp = Map.of("host", "box", "user", "u", "path", "/srv/a");
+    var otherSftp = Map.of("host", "BOX.", "port", "22", "user", "u", "path", "/srv//b/../a/./x");
+    assertThat(overlaps(OriginKind.SFTP, sftp, otherSftp)).isTrue();
+    assertThat(overlaps(OriginKind.SFTP, sftp, with(sftp, "port", "2222"))).isFalse();
+    var smb = Map.of("host", "nas", "user", "u", "share", "data", "path", "a");
+    var otherSmb =
+        Map.of("host", "nas", "port", "445", "user", "v", "share", "DATA", "path", "/A/b");
+    assertThat(overlaps(OriginKind.SMB, smb, otherSmb)).isTrue();
+    var s3 = Map.of("bucket", "b", "endpoint", "https://s");
+    assertThat(overlaps(OriginKind.S3, s3, with(s3, "endpoint", "HTTPS://S:443/"))).isTrue();
+    var aws = with(s3, "endpoint", "https://s3.eu-west-1.amazonaws.com");
+    assertThat(overlaps(OriginKind.S3, Map.of("bucket", "b"), aws)).isTrue();
+  }
+
   private static Map<String, String> with(Map<String, String> all, String name, String value) {
     var more = new HashMap<>(all);
     more.put(name, value);

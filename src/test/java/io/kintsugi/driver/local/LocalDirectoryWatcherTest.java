@@ -1,4 +1,4 @@
-package io.kintsugi.driver.watch;
+package io.kintsugi.driver.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,7 +7,6 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.StorageDriver.Change;
-import io.kintsugi.driver.local.LocalDriver;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

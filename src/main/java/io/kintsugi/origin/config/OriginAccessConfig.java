@@ -1,0 +1,37 @@
+package io.kintsugi.origin.config;
+
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The limits that the node's configuration puts on origins. The API cannot change them.
+///
+/// @param nodeFiles the node's keys, certificates, credentials and configuration
+/// @param allowedRoots where origins may be added at run time; null for anywhere
+/// @param credentialDirs where the credential files of origins added at run time may be
+record OriginAccessConfig(
+    @Nullable Path dataDir,
+    List<Path> nodeFiles,
+    @Nullable List<Path> allowedRoots,
+    List<Path> credentialDirs) {
+  static OriginAccessConfig parse(JsonObject config) {
+    var dataDir = config.getString("dataDir");
+    var nodeFiles = new ArrayList<>(paths(config.getJsonArray("nodeFiles")));
+    nodeFiles.add(Path.of(config.getString("keyFile")).toAbsolutePath());
+    var allowedRoots = config.getJsonArray("allowedRoots");
+    return new OriginAccessConfig(
+        dataDir == null ? null : Path.of(dataDir),
+        nodeFiles,
+        allowedRoots == null ? null : paths(allowedRoots),
+        paths(config.getJsonArray("credentialDirs")));
+  }
+
+  private static List<Path> paths(@Nullable JsonArray texts) {
+    return texts == null
+        ? List.of()
+        : texts.stream().map(text -> Path.of(text.toString()).toAbsolutePath()).toList();
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.watch;
-
-import org.jspecify.annotations.NullMarked;
