@@ -33,9 +33,6 @@ final class DescriptorCalls {
           && Files.isDirectory(Path.of("/proc/self/fd"));
 
   private static final int AT_FDCWD = -100;
-  private static final int O_WRONLY = 01;
-  private static final int O_CREAT = 0100;
-  private static final int O_EXCL = 0200;
   private static final int O_DIRECTORY = ARM_FLAGS ? 040000 : 0200000;
   private static final int O_NOFOLLOW = ARM_FLAGS ? 0100000 : 0400000;
   private static final int O_CLOEXEC = 02000000;
@@ -57,22 +54,17 @@ final class DescriptorCalls {
     if (!SUPPORTED) {
       throw new IOException("local and nfs origins require 64-bit Linux with /proc mounted");
     }
-    return openAt(AT_FDCWD, LocalFileNameCodec.encode(root.toString()), O_PATH | O_DIRECTORY, 0);
+    return openAt(AT_FDCWD, LocalFileNameCodec.encode(root.toString()), O_PATH | O_DIRECTORY);
   }
 
   static int openDirectory(int directory, Path entry) throws IOException {
     return openAt(
-        directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW | O_DIRECTORY, 0);
+        directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW | O_DIRECTORY);
   }
 
   /// Opens a link itself instead of its target.
   static int openEntry(int directory, Path entry) throws IOException {
-    return openAt(directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW, 0);
-  }
-
-  static int createFile(int directory, Path entry, int mode) throws IOException {
-    return openAt(
-        directory, LocalFileNameCodec.encodeFileName(entry), O_WRONLY | O_CREAT | O_EXCL, mode);
+    return openAt(directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW);
   }
 
   static void createDirectory(int directory, Path entry, int mode) throws IOException {
@@ -81,11 +73,11 @@ final class DescriptorCalls {
         (state, name) -> (int) LibC.MKDIRAT.invokeExact(state, directory, name, mode));
   }
 
-  private static int openAt(int directory, byte[] path, int flags, int mode) throws IOException {
+  private static int openAt(int directory, byte[] path, int flags) throws IOException {
     return call(
         path,
         (state, name) ->
-            (int) LibC.OPENAT.invokeExact(state, directory, name, flags | O_CLOEXEC, mode));
+            (int) LibC.OPENAT.invokeExact(state, directory, name, flags | O_CLOEXEC, 0));
   }
 
   /// Nothing is written through these descriptors, so there is no error to report.

@@ -72,7 +72,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private final StatVfs statVfs = new StatVfs();
   private final OpenFileRegistry files = new OpenFileRegistry();
   private volatile Expectation expectation = new Expectation(null);
-  private volatile RootCheck rootCheck = _ -> null;
+  private volatile @Nullable RootCheck rootCheck;
   private volatile int deniedModeBits;
 
   public LocalDriver(Path root) {
@@ -254,11 +254,14 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return createFile(
         name,
         FILE_MODE,
-        (handle, channel) -> {
+        (parent, channel) -> {
           var buffered = new LocalFile.SequentialWriter(name, channel, files);
-          return sizeBytes >= DirectIoWriter.CHUNK_BYTES && supportsDirectIo()
-              ? DirectIoWriter.open(buffered, handle.path())
-              : buffered;
+          if (sizeBytes < DirectIoWriter.CHUNK_BYTES || !supportsDirectIo()) {
+            return buffered;
+          }
+          try (var file = parent.openCreated(name)) {
+            return DirectIoWriter.open(buffered, file.path());
+          }
         });
   }
 
@@ -283,8 +286,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     callOnFile(
         name,
         file -> {
-          if (Files.isDirectory(file.path())
-              || Files.getAttribute(file.path(), "unix:nlink").equals(1)) {
+          if (!file.hasOtherNames()) {
             LocalFileAttributes.write(file, attributes);
           }
           return true;
@@ -312,9 +314,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           createFile(
               tempName,
               mode,
-              (handle, channel) ->
-                  new LocalFileAssembler.TempFile(
-                      tempName, channel, handle.attributes().fileKey()));
+              (parent, channel) -> {
+                try (var file = parent.openCreated(tempName)) {
+                  return new LocalFileAssembler.TempFile(
+                      tempName, channel, file.attributes().fileKey());
+                }
+              });
       return new LocalFileAssembler(this, name, temp, baseChannel, files);
     } catch (DriverException e) {
       if (baseChannel != null) {
@@ -346,23 +351,19 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   private interface WriterFactory<T> {
-    T create(PathHandle file, FileChannel channel) throws IOException, DriverException;
+    T create(PathHandle parent, FileChannel channel) throws IOException, DriverException;
   }
 
   private <T> T createFile(String name, int mode, WriterFactory<T> factory) throws DriverException {
     return call(
         name,
         root -> {
-          try (var parent = openOrCreateParent(root, name);
-              var file = parent.createFile(name, mode & ~deniedModeBits)) {
-            FileChannel channel = null;
+          try (var parent = openOrCreateParent(root, name)) {
+            var channel = files.add(name, parent.createFile(name, mode & ~deniedModeBits));
             try {
-              channel = files.add(name, FileChannel.open(file.path(), WRITE));
-              return factory.create(file, channel);
+              return factory.create(parent, channel);
             } catch (IOException | DriverException e) {
-              if (channel != null) {
-                files.close(name, channel);
-              }
+              files.close(name, channel);
               Files.deleteIfExists(parent.entry(name));
               throw e;
             }
@@ -612,8 +613,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
       return true;
     }
     var realPath = Files.readSymbolicLink(handle.path());
-    if (!Files.isSameFile(realPath, handle.path())) {
-      // It was moved just now, or belongs to another mount namespace.
+    if (rootCheck != null && !Files.isSameFile(realPath, handle.path())) {
+      // It has just moved or is in another mount namespace, so its path cannot be judged.
       throw new DriverException(
           new DriverError.Disconnected("", "the root is not the directory at " + realPath));
     }
@@ -627,7 +628,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   void requireAllowed(Path realPath) throws IOException, DriverException {
-    var problem = rootCheck.findProblem(realPath);
+    var check = rootCheck;
+    var problem = check == null ? null : check.findProblem(realPath);
     if (problem != null) {
       throw new DriverException(new DriverError.Misconfigured("", problem));
     }

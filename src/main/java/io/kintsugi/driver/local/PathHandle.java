@@ -1,15 +1,20 @@
 package io.kintsugi.driver.local;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.kintsugi.driver.support.PathValidator;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
 
 /// A descriptor of a file or directory, through which names are resolved without following symbolic
 /// links. Every access of [LocalDriver] goes through one, so another user who renames entries or
@@ -110,8 +115,35 @@ final class PathHandle implements AutoCloseable {
   /// Creates a file in this directory. Fails if the name is in use, even by a link.
   ///
   /// @param name only its last segment is used
-  PathHandle createFile(String name, int mode) throws IOException {
-    return new PathHandle(DescriptorCalls.createFile(descriptor, entry(name), mode), true);
+  FileChannel createFile(String name, int mode) throws IOException {
+    var symbols = new StringBuilder();
+    for (int bit = 0; bit < 9; bit++) {
+      symbols.append((mode & (0400 >> bit)) == 0 ? '-' : "rwx".charAt(bit % 3));
+    }
+    var permissions = PosixFilePermissions.fromString(symbols.toString());
+    return FileChannel.open(
+        entry(name), Set.of(CREATE_NEW, WRITE), PosixFilePermissions.asFileAttribute(permissions));
+  }
+
+  /// Opens the file that [#createFile] has just created, whose descriptor the JDK does not reveal.
+  /// Fails if another user has replaced it with anything but an empty file that has no other name.
+  PathHandle openCreated(String name) throws IOException {
+    var file = open(PathValidator.fileName(name));
+    try {
+      var attributes = file.attributes();
+      if (!attributes.isRegularFile() || attributes.size() > 0 || file.hasOtherNames()) {
+        throw new NoSuchFileException(name, null, "replaced by another file");
+      }
+      return file;
+    } catch (IOException e) {
+      file.close();
+      throw e;
+    }
+  }
+
+  /// Returns whether this file has further hard links, which may be outside the root.
+  boolean hasOtherNames() throws IOException {
+    return !attributes().isDirectory() && (Integer) Files.getAttribute(path, "unix:nlink") > 1;
   }
 
   /// Creates a directory in this one, unless it exists. A link to a directory does not count.
