@@ -22,13 +22,12 @@ final class LocalFileNameCodec {
   private static final int LAST_ESCAPE = 0xEFFF;
 
   /// The encoding that the JDK uses for file names.
-  private static final Charset NATIVE =
-      Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"), UTF_8);
+  private static final String ENCODING = System.getProperty("sun.jnu.encoding", "UTF-8");
 
   private LocalFileNameCodec() {}
 
   static byte[] encode(String path) {
-    return path.getBytes(NATIVE);
+    return path.getBytes(Charset.forName(ENCODING, UTF_8));
   }
 
   /// Returns the last segment of a path as the kernel stores it.
