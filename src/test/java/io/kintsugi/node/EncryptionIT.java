@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -108,6 +109,14 @@ class EncryptionIT {
     store.close();
     store = new NodeS3Client(node.s3Url());
     s3 = store.client();
+  }
+
+  /// Other tests expect every object to be intact.
+  @AfterEach
+  void deleteForgedObjects() {
+    for (var object : s3.listObjectsV2(b -> b.bucket(FORGED)).contents()) {
+      s3.deleteObject(b -> b.bucket(FORGED).key(object.key()));
+    }
   }
 
   @AfterAll
@@ -503,14 +512,15 @@ class EncryptionIT {
 
     int first = block * 2 * StripeLayout.PAYLOAD_BYTES;
     assertRange(FORGED, key, mode, body, Math.max(0, first - 5_000), first + 10);
-    assertContent(FORGED, key, mode, body);
 
+    // A read that avoids a slow origin does not see the forgery, so keep reading.
     await("shard healed")
         .atMost(TIMEOUT)
-        .until(() ->
-            Arrays.equals(
-                original,
-                Files.readAllBytes(new NodeShardFiles(data).shards(FORGED, key).getFirst())));
+        .until(() -> {
+          assertContent(FORGED, key, mode, body);
+          var current = new NodeShardFiles(data).shards(FORGED, key).getFirst();
+          return Arrays.equals(original, Files.readAllBytes(current));
+        });
   }
 
   @Test
@@ -565,7 +575,6 @@ class EncryptionIT {
     Files.delete(shards.getFirst());
 
     assertContent(FORGED, "parity", Mode.PLAIN, body);
-    s3.deleteObject(b -> b.bucket(FORGED).key("parity"));
   }
 
   @Test
@@ -576,7 +585,6 @@ class EncryptionIT {
     }
 
     assertFails(() -> store.get(FORGED, "lost"), 500, "InternalError");
-    s3.deleteObject(b -> b.bucket(FORGED).key("lost"));
   }
 
   @ParameterizedTest
@@ -590,7 +598,6 @@ class EncryptionIT {
 
     assertContent(FORGED, "one-intact", mode, body);
     assertFails(() -> assertContent(FORGED, "none-intact", mode, body), 500, "InternalError");
-    s3.deleteObject(b -> b.bucket(FORGED).key("none-intact"));
   }
 
   /// Forges the first `count` replicas in place, because their packs are still being appended to.
