@@ -20,6 +20,7 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ResponseBodyWriter;
+import io.kintsugi.web.StalledRequestLimiter;
 import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.kintsugi.web.connection.ConnectionLimiter;
@@ -73,6 +74,8 @@ final class RestRequestPipeline {
   /// A request whose body takes longer is authorized again, in case its credential was revoked.
   private static final long RECHECK_AFTER_NANOS = Duration.ofSeconds(1).toNanos();
 
+  private static final int MAX_FILE_TRANSFERS = 256;
+
   private static final String MONITORED_KEY = "monitored";
   private static final String CHECKED_AT_KEY = "access.nanos";
 
@@ -82,6 +85,9 @@ final class RestRequestPipeline {
 
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
+  private final StalledRequestLimiter fileTransfers =
+      new StalledRequestLimiter(
+          MAX_FILE_TRANSFERS, request -> request.response().ended() || request.response().closed());
   private final ConnectionLimiter connections;
   private final AbandonedRequestLimiter abandonedRequests = new AbandonedRequestLimiter();
 
@@ -132,6 +138,16 @@ final class RestRequestPipeline {
         status,
         nanos / 1_000,
         accessControl.clientOf(context).addressText());
+  }
+
+  /// Limits concurrent downloads of static files, which need no credential. Over HTTP/2 each reads
+  /// ahead by a quarter of a megabyte, before the connection limiter can know its size.
+  void limitFileTransfers(RoutingContext context) {
+    var path = context.normalizedPath();
+    if (path.equals("/") || path.startsWith("/ui/") || path.startsWith("/docs/")) {
+      fileTransfers.admit(context.request());
+    }
+    context.next();
   }
 
   /// Passes the request to the next stage if its caller may perform the operation.

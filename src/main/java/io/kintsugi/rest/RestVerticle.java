@@ -200,7 +200,9 @@ public final class RestVerticle extends VerticleBase {
         new BlockMemoryLimiter(
             env, config().getLong("blockBudgetBytes", shareBytes), pipeline::rejectBeforeBody);
     var builder =
-        RouterBuilder.create(vertx, contract.routing()).rootHandler(pipeline::onRequestStart);
+        RouterBuilder.create(vertx, contract.routing())
+            .rootHandler(pipeline::onRequestStart)
+            .rootHandler(pipeline::limitFileTransfers);
     bind(contract, routes)
         .forEach((operation, route) -> {
           var stages = Objects.requireNonNull(builder.getRoute(operation.id()));

@@ -131,13 +131,12 @@ class RestHostileClientTest extends RestFixture {
   }
 
   @Test
-  void stalledDownloadsOfStaticFilesAreLimited() throws IOException {
+  void stalledDownloadsOfStaticFilesAreLimited() {
     for (int i = 0; i < 6; i++) {
       var raw = connect().startHttp2(0);
       for (int stream = 0; stream < 50; stream++) {
         raw.request("GET", "/docs/swagger-ui-bundle.js", true, "authorization", "Bearer");
       }
-      raw.awaitFrame(RawHttpClient.HEADERS);
     }
 
     await().until(clients.getFirst()::isClosed);
@@ -145,6 +144,16 @@ class RestHostileClientTest extends RestFixture {
     try (var other = RestTestClient.http2(port)) {
       assertThat(other.get("/docs/swagger-ui.css").status()).isEqualTo(200);
     }
+  }
+
+  @Test
+  void readAheadOfStaticFilesCountsAgainstTheMemory() {
+    var raw = connect().startHttp2(1);
+    for (int stream = 0; stream < 30; stream++) {
+      raw.request("GET", "/docs/swagger-ui-bundle.js", true, "authorization", "Bearer");
+    }
+
+    await().until(raw::isClosed);
   }
 
   @Test

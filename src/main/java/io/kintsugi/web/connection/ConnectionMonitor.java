@@ -33,8 +33,8 @@ final class ConnectionMonitor extends ChannelDuplexHandler {
   /// Every chunk or frame becomes several objects, even if it holds one byte.
   private static final long CHUNK_OVERHEAD_BYTES = 192;
 
-  /// Larger responses are files, shared, or covered by another budget.
-  private static final long MAX_COUNTED_RESPONSE_BYTES = 64 * 1024;
+  /// The read-ahead of a file. Other responses of this size are shared, or have another budget.
+  private static final long MAX_COUNTED_RESPONSE_BYTES = 256 * 1024;
 
   /// What browsers ask for. Netty would fill a table of any size with response headers.
   private static final long MAX_HEADER_TABLE_BYTES = 64 * 1024;
@@ -232,15 +232,14 @@ final class ConnectionMonitor extends ChannelDuplexHandler {
   private long heldBytes(OpenRequest request) {
     var response = request.http().response();
     long receivedBytes = request.headBytes() + request.state().bodyBytes();
-    if (!response.ended()) {
-      return receivedBytes;
-    }
     if (http2 == null) {
-      return 0;
+      return response.ended() ? 0 : receivedBytes;
     }
+    // A response that is still being written is a static file, or a download with its own budget.
     var length = response.headers().get(HttpHeaders.CONTENT_LENGTH);
-    return receivedBytes
-        + (length == null ? 0 : Math.min(Long.parseLong(length), MAX_COUNTED_RESPONSE_BYTES));
+    return length == null || (request.state().isAuthenticated() && !response.ended())
+        ? receivedBytes
+        : receivedBytes + Math.min(Long.parseLong(length), MAX_COUNTED_RESPONSE_BYTES);
   }
 
   /// Returns whether the server is ready for more of the body, or has more of the response than the
