@@ -117,7 +117,12 @@ class ConnectionLimiterTest {
         request.handler(bytes -> uploadedBytes.addAndGet(bytes.length()));
         request.endHandler(_ -> request.response().end());
       }
-      case "/user/download" -> request.response().end(Buffer.buffer(new byte[DOWNLOAD_BYTES]));
+      case "/user/download" ->
+          request
+              .response()
+              .putHeader("Content-Length", Integer.toString(DOWNLOAD_BYTES))
+              .write(Buffer.buffer(new byte[DOWNLOAD_BYTES]))
+              .compose(_ -> request.response().end());
       case "/user/socket" -> request.toWebSocket();
       case "/page" -> request.response().end(Buffer.buffer(new byte[50_000]));
       default -> request.response().end();
