@@ -173,12 +173,29 @@ final class RestRequestPipeline {
   /// Repeats the access check if the body was slow, so that a client cannot keep a request open and
   /// complete it after losing the right to make it.
   void recheckAccess(RoutingContext context, ApiOperation operation) {
-    long checkedAtNanos = requireNonNull(context.get(CHECKED_AT_KEY));
-    if (env.nanos() - checkedAtNanos < RECHECK_AFTER_NANOS) {
+    if (isAccessCheckRecent(context)) {
       context.next();
     } else {
       checkAccess(context, operation);
     }
+  }
+
+  /// The equivalent of [#recheckAccess] for a body that the handler streams.
+  private Future<Void> recheckStreamedAccess(
+      RoutingContext context, ApiOperation operation, RestRequest request) {
+    return isAccessCheckRecent(context)
+        ? Future.succeededFuture()
+        : accessControl
+            .check(context, operation)
+            .map(_ -> {
+              accessControl.requireNotDenied(context, operation, request);
+              return null;
+            });
+  }
+
+  private boolean isAccessCheckRecent(RoutingContext context) {
+    long checkedAtNanos = requireNonNull(context.get(CHECKED_AT_KEY));
+    return env.nanos() - checkedAtNanos < RECHECK_AFTER_NANOS;
   }
 
   /// Reserves the memory for the body of an authorized request, until the response has ended.
@@ -274,6 +291,7 @@ final class RestRequestPipeline {
       failDispatch(context, route, ErrorResponse.of(failure));
       return;
     }
+    request.setReauthorization(() -> recheckStreamedAccess(context, operation, request));
     if (route.bodyType() == RestRoute.BodyType.STREAM && accessControl.isAudited(operation)) {
       holdBody(context);
     }

@@ -870,6 +870,50 @@ class BucketAuthorizationIT {
     assertThat(read(ann, "k")).isEqualTo("NoSuchKey");
   }
 
+  @Test
+  void slowRestUploadIsAuthorizedAgainBeforeItTakesEffect() throws Exception {
+    var request = JsonObject.of("user", "bob", "grants", JsonObject.of("*", "write"));
+    var valid = admin("POST", "/api/v1/tokens", request).getString("token");
+    var revoked = admin("POST", "/api/v1/tokens", request);
+    var expected = new HashMap<RawS3Client, Integer>();
+    try {
+      for (var path : List.of("buckets/" + bucket, "trees/photos")) {
+        expected.put(startRestUpload(path, "revoked", revoked.getString("token")), 401);
+        expected.put(startRestUpload(path, "valid", valid), path.startsWith("trees") ? 201 : 200);
+      }
+      expected.put(startRestUpload("buckets/" + bucket, "denied", valid), 403);
+      await().pollDelay(Duration.ofMillis(500)).until(() -> true);
+      rest.call("DELETE", "/api/v1/tokens/" + revoked.getString("id"), null);
+      setPolicy(statement("Deny", BOB, "PutObject", "/denied", "{}"));
+      // Longer than a token is cached.
+      await().pollDelay(Duration.ofSeconds(2)).until(() -> true);
+
+      for (var upload : expected.entrySet()) {
+        upload.getKey().send("b");
+        assertThat(upload.getKey().receive().status()).isEqualTo(upload.getValue());
+      }
+    } finally {
+      for (var client : expected.keySet()) {
+        client.close();
+      }
+    }
+    assertThat(List.of("revoked", "denied")).allMatch(key -> read(ann, key).equals("NoSuchKey"));
+    assertThat(photos.resolve("revoked")).doesNotExist();
+    assertThat(photos.resolve("valid")).hasContent("ab");
+    ann.deleteObject(r -> r.bucket("photos").key("valid"));
+  }
+
+  /// Sends all but the last byte of an upload.
+  private RawS3Client startRestUpload(String path, String key, String token) throws Exception {
+    var url = URI.create(node.httpUrl());
+    var client = new RawS3Client(url.getPort());
+    client.send(
+        "PUT /api/v1/%s/content?key=%s HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer %s\r\n"
+                .formatted(path, key, url.getAuthority(), token)
+            + "Content-Length: 2\r\n\r\na");
+    return client;
+  }
+
   /// Returns the path and query of a presigned upload.
   private String presignPut(JsonObject key, String object) {
     var credentials =

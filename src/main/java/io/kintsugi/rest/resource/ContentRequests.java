@@ -26,7 +26,8 @@ final class ContentRequests {
     return key;
   }
 
-  /// Streams the request body to a bus method. A client that disconnects aborts the write.
+  /// Streams the request body to a bus method. A client that disconnects, or has lost its
+  /// authorization by the end of the body, aborts the write.
   ///
   /// @param toRequest builds the bus request from the size and the stream of the body
   static <Q extends Record, A extends Record> Future<A> upload(
@@ -48,10 +49,15 @@ final class ContentRequests {
     var sink = env.streams().offer();
     var stored = env.bus().requestWithBody(sink, method, toRequest.apply(size, sink.offer()));
     body.pipe()
-        .endOnFailure(false)
+        .endOnComplete(false)
         .to(sink)
-        .onFailure(cause ->
-            sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
+        .onFailure(
+            _ -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")))
+        .onSuccess(_ ->
+            httpRequest
+                .requireStillAuthorized()
+                .onSuccess(_ -> sink.end())
+                .onFailure(cause -> sink.abort(KintsugiException.from(cause))));
     return stored;
   }
 

@@ -20,6 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,6 +47,7 @@ public final class RestRequest {
   private final JsonObject body;
   private final Map<String, String> logContext = new LinkedHashMap<>();
   private BiConsumer<TreeContract.Entry, Boolean> linkTargetCheck = (_, _) -> {};
+  private Supplier<Future<Void>> reauthorization = Future::succeededFuture;
 
   /// Throws INVALID_REQUEST or VALIDATION_ERROR if the request violates the operation's schemas.
   public RestRequest(RoutingContext context, ApiOperation operation, RestRoute route)
@@ -201,6 +203,17 @@ public final class RestRequest {
 
   public boolean isHead() {
     return context != null && context.request().method().equals(HttpMethod.HEAD);
+  }
+
+  /// Sets the implementation of [#requireStillAuthorized].
+  public void setReauthorization(Supplier<Future<Void>> check) {
+    reauthorization = check;
+  }
+
+  /// Authorizes a slow request again. A handler calls this when a streamed body has ended, before
+  /// the body takes effect.
+  public Future<Void> requireStillAuthorized() {
+    return reauthorization.get();
   }
 
   /// Sets the implementation of [#requireLinkTarget].
