@@ -914,6 +914,30 @@ class BucketAuthorizationIT {
     return client;
   }
 
+  @Test
+  void uploadDoesNotLandInALaterBucketOfTheSameName() throws Exception {
+    setPolicy(statement("Allow", EVERYONE, "PutObject", "/*", "{}"));
+    List.of("public/a", "secret/a")
+        .forEach(key -> ann.deleteObject(r -> r.bucket(bucket).key(key)));
+    var url = URI.create(node.s3Url());
+    try (var client = new RawS3Client(url.getPort())) {
+      client.send(
+          "PUT /%s/k HTTP/1.1\r\nHost: %s\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"
+              .formatted(bucket, url.getAuthority()));
+      assertThat(client.receive().status()).isEqualTo(100);
+      ann.deleteBucket(r -> r.bucket(bucket));
+      ann.createBucket(r -> r.bucket(bucket));
+
+      client.send("a");
+
+      // 403 if these steps took so long that the upload was authorized again.
+      assertThat(client.receive().status()).isIn(404, 403);
+    }
+    assertThat(read(ann, "k")).isEqualTo("NoSuchKey");
+    put(ann, "k", _ -> {});
+    assertThat(read(ann, "k")).isEqualTo(OK);
+  }
+
   /// Returns the path and query of a presigned upload.
   private String presignPut(JsonObject key, String object) {
     var credentials =

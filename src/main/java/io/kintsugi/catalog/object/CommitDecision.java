@@ -79,7 +79,7 @@ public sealed interface CommitDecision {
       return new Rejected(sessionFailure);
     }
     var bucket = state.bucket();
-    if (bucket == null) {
+    if (bucket == null || bucket.wasCreatedWithin(request.ageMillis())) {
       return new Rejected(CatalogErrors.bucketNotFound(request.bucket()));
     }
     var lockFailure = ObjectLockDecision.checkSupported(bucket, request.info().attributes());

@@ -78,7 +78,7 @@ public final class ObjectRowMapper {
 
   private static final String LOCK_BUCKETS =
       "SELECT name, bucket_id, versioning, (SELECT content FROM bucket_document d"
-          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now() FROM bucket b"
+          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now(), created FROM bucket b"
           + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
 
   /// Marks versions as noncurrent.
@@ -95,7 +95,14 @@ public final class ObjectRowMapper {
       int id,
       VersioningMode versioning,
       @Nullable ObjectLockConfiguration objectLock,
-      Instant databaseTime) {}
+      Instant databaseTime,
+      Instant created) {
+    /// A creation time in the future does not count, so that a database clock that was set back
+    /// does not block all writes.
+    boolean wasCreatedWithin(long millis) {
+      return created.isAfter(databaseTime.minusMillis(millis)) && !created.isAfter(databaseTime);
+    }
+  }
 
   /// Takes shared locks on the buckets and returns those that exist.
   public static Future<Map<String, LockedBucket>> lockBuckets(SqlClient tx, Stream<String> names) {
@@ -111,7 +118,8 @@ public final class ObjectRowMapper {
                       row.getString(3) == null
                           ? null
                           : ObjectLockConfiguration.parse(row.getString(3)),
-                      row.getOffsetDateTime(4).toInstant())));
+                      row.getOffsetDateTime(4).toInstant(),
+                      row.getOffsetDateTime(5).toInstant())));
           return buckets;
         });
   }

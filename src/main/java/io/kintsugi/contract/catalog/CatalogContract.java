@@ -240,6 +240,8 @@ public final class CatalogContract {
   /// closed or the write is below its low watermark.
   ///
   /// @param versionId 32 hex digits; equals the write id of the first segment
+  /// @param ageMillis how long ago the write began. A bucket that is younger counts as missing,
+  ///   because the write was authorized for an earlier one of that name.
   public record CommitObject(
       String sessionId,
       String bucket,
@@ -247,9 +249,21 @@ public final class CatalogContract {
       String versionId,
       ObjectInfo info,
       List<Segment> segments,
-      WritePrecondition condition) {
+      WritePrecondition condition,
+      long ageMillis) {
     public CommitObject {
       segments = List.copyOf(segments);
+    }
+
+    public CommitObject(
+        String sessionId,
+        String bucket,
+        String key,
+        String versionId,
+        ObjectInfo info,
+        List<Segment> segments,
+        WritePrecondition condition) {
+      this(sessionId, bucket, key, versionId, info, segments, condition, 0);
     }
   }
 

@@ -25,6 +25,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -76,7 +77,8 @@ public final class ObjectCommitter {
             result.versionId(),
             VersionAttributes.fromFooterHeaders(info),
             result.segments(),
-            condition);
+            condition,
+            Duration.ofNanos(env.nanos() - job.startNanos()).toMillis());
     return commitWithRetry(
             job,
             reservation,

@@ -18,6 +18,7 @@ public record WriteJob(
     Attributes attributes,
     @Nullable Upload upload,
     Instant created,
+    long startNanos,
     @Nullable DataKey dataKey) {
   boolean isPart() {
     return upload != null;

@@ -99,7 +99,7 @@ public final class WriteJobFactory {
               info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
       var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
       return Future.succeededFuture(
-          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, dataKey));
+          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey));
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(invalid(String.valueOf(e.getMessage())).withCause(e));
     }
