@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JobContract.GetJob;
 import io.kintsugi.contract.JobContract.JobReport;
@@ -130,6 +131,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     assertThat(text("a", "k")).isEqualTo("right");
     assertThat(relation("k", "a")).isNotEqualTo(ReplicaRelation.CORRUPT);
     var request = maintenance.syncRequests.getFirst();
+    assertThat(request.sourceSha256()).isEqualTo(Digests.sha256Hex("right"));
     assertThat(request.trust()).isEqualTo(IndexTrust.SOURCE_ONLY);
     assertThat(request.sourceFingerprint())
         .isEqualTo(Objects.requireNonNull(files.origin("b").files.get("k")).fingerprint());
@@ -226,6 +228,10 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
         .extracting(ReplicaRepaired::action)
         .containsOnly(ReplicaRepairKind.COPIED, ReplicaRepairKind.UPDATED);
     assertThat(backedUpPaths()).containsExactlyInAnyOrder("old", "wrong");
+    assertThat(maintenance.syncRequests)
+        .allMatch(sync ->
+            Digests.sha256Hex(text("a", Objects.requireNonNull(sync.sourcePath())))
+                .equals(sync.sourceSha256()));
     var pass = Objects.requireNonNull(status().mirroring());
     assertThat(pass.failed()).isZero();
     assertThat(pass.synced()).isEqualTo(7);

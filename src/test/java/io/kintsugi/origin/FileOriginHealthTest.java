@@ -289,7 +289,7 @@ class FileOriginHealthTest {
         () ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("long", fingerprint, FileRateLimit.NONE, 1_000)));
+                new HashFile("long", "", fingerprint, FileRateLimit.NONE, 1_000)));
     driver().awaitClosedReads(1);
     assertThat(driver().reads.get()).isBetween(1, 10);
     driver().readDelayMillis = 0;
@@ -297,7 +297,7 @@ class FileOriginHealthTest {
     assertThatThrownBy(() ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("a", find("a"), FileRateLimit.NONE, 60_000)))
+                new HashFile("a", "", find("a"), FileRateLimit.NONE, 60_000)))
         .satisfies(thrown ->
             assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("file-unreadable"));
   }

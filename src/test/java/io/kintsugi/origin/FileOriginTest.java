@@ -378,7 +378,7 @@ class FileOriginTest {
     var hash =
         fixture.request(
             OriginFileReadContract.HASH_FILE.at("nas"),
-            new HashFile("a/b", fingerprint, FileRateLimit.NONE, 60_000));
+            new HashFile("a/b", "", fingerprint, FileRateLimit.NONE, 60_000));
     assertThat(hash.sha256())
         .isEqualTo(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes)));
   }
@@ -394,7 +394,8 @@ class FileOriginTest {
             "album", List.of(), ConflictPolicy.PRIORITY, MODIFIED, 2, false, 1, unlimited, false);
     fixture.env().bus().handle(TreeContract.GET_TREE, _ -> Future.succeededFuture(tree));
     // At the initial rate, the file would take 50 minutes.
-    var request = new HashFile("large", find("large"), new FileRateLimit(1_000, "album"), 20_000);
+    var request =
+        new HashFile("large", "", find("large"), new FileRateLimit(1_000, "album"), 20_000);
     assertThat(fixture.request(OriginFileReadContract.HASH_FILE.at("nas"), request).sha256())
         .isNotEmpty();
   }
@@ -415,7 +416,7 @@ class FileOriginTest {
         () ->
             fixture.request(
                 OriginFileReadContract.HASH_FILE.at("nas"),
-                new HashFile("a", fingerprint, FileRateLimit.NONE, 60_000)));
+                new HashFile("a", "", fingerprint, FileRateLimit.NONE, 60_000)));
   }
 
   @Test

@@ -1,19 +1,30 @@
 package io.kintsugi.origin;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.delta.ChunkIndex;
+import io.kintsugi.delta.ChunkIndexBuilder;
+import io.kintsugi.delta.ChunkIndexRecord;
+import io.kintsugi.delta.ChunkSizes;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.origin.runtime.UserFilePaths;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -24,6 +35,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -239,6 +251,7 @@ class FileSyncSafetyTest {
       var extended = Map.of(UserFileAttributes.POSIX_ACL, ACL, "user.rating", "NQ==");
       var attributes = new UserFileAttributes(04640, plain.uid(), plain.gid(), extended);
       source.writeAttributes(NAME, attributes);
+      Files.setAttribute(path("source"), "unix:mode", attributes.mode());
 
       syncClient.sync("target", "source", NAME);
       assertThat(target.readAttributes(NAME).portable())
@@ -246,11 +259,129 @@ class FileSyncSafetyTest {
 
       Files.writeString(path("target"), "broken");
       target.writeAttributes(NAME, attributes);
+      Files.setAttribute(path("target"), "unix:mode", attributes.mode());
       syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, true);
       syncClient.sync("target", "source", NAME);
       assertFilesEqual();
       assertThat(target.readAttributes(NAME).portable()).isEqualTo(attributes);
     }
+  }
+
+  @Test
+  void plantedChunkIndexDoesNotChangeWhatIsCopied() throws Exception {
+    start();
+    var right = FileSyncTest.random(1, BYTES);
+    var old = FileSyncTest.random(2, BYTES);
+    Files.write(path("source"), right);
+    Files.write(path("target"), old);
+    // Lists only chunks that the target has, so that the donor supplies nothing.
+    plantSourceIndex(swapFirstChunks(old));
+    syncClient.sourceSha256 = sha256(right);
+
+    syncClient.sync("target", "source", NAME);
+
+    assertFilesEqual();
+  }
+
+  @Test
+  void donorCannotRepairASetuidFileWithOtherContent() throws Exception {
+    start(FileSyncTest::driverWithoutTags);
+    var old = FileSyncTest.random(2, BYTES);
+    var forged = FileSyncTest.random(3, BYTES);
+    Files.setAttribute(Files.write(path("target"), old), "unix:mode", 06755);
+    Files.write(path("source"), forged);
+    plantSourceIndex(forged);
+    // What the donor supplied when it was hashed.
+    syncClient.sourceSha256 = sha256(FileSyncTest.random(1, BYTES));
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false, true);
+
+    FileSyncTest.assertFails(
+        FailureCode.CORRUPT,
+        () -> syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY));
+
+    assertThat(sha256(Files.readAllBytes(path("target")))).isEqualTo(sha256(old));
+  }
+
+  private static String sha256(byte[] bytes) {
+    return HexFormat.of().formatHex(Digests.newDigest("SHA-256").digest(bytes));
+  }
+
+  private static ChunkIndex index(byte[] bytes) {
+    var builder = new ChunkIndexBuilder(ChunkSizes.forFileSize(bytes.length));
+    builder.update(ByteBuffer.wrap(bytes));
+    return builder.build();
+  }
+
+  /// Returns the same chunks with the first two exchanged.
+  private static byte[] swapFirstChunks(byte[] bytes) {
+    var index = index(bytes);
+    int first = index.lengthBytes(0);
+    return ByteBuffer.wrap(bytes.clone())
+        .put(bytes, first, index.lengthBytes(1))
+        .put(bytes, 0, first)
+        .array();
+  }
+
+  private void plantSourceIndex(byte[] content) throws Exception {
+    var fingerprint = UserFilePaths.toFileFingerprint(fingerprint("source"));
+    var cache = Files.createDirectories(fixture.root("source").resolve(".kintsugi-recipes"));
+    Files.write(
+        cache.resolve(Digests.sha256Hex(NAME)),
+        new ChunkIndexRecord(NAME, fingerprint, index(content)).encode());
+  }
+
+  @Test
+  void copyIsNeverSetuidOrSetgid() throws Exception {
+    start(path ->
+        path.endsWith("target") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));
+    Files.delete(path("target").getParent());
+    Files.setAttribute(path("source").getParent(), "unix:mode", 06777);
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    for (var content : List.of("new", "updated")) {
+      Files.setAttribute(Files.writeString(path("source"), content), "unix:mode", 06777);
+
+      syncClient.sync("target", "source", NAME);
+
+      assertThat(Files.getAttribute(path("target"), "unix:mode")).isEqualTo(0100777);
+      Files.setAttribute(path("target"), "unix:mode", 06777);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+    }
+  }
+
+  @Test
+  void retargetedLinkDoesNotLeadOutOfTheSourceDirectory() throws Exception {
+    start(FileSyncTest::driverWithoutTags);
+    var inside = Files.writeString(path("source").resolveSibling("inside"), "public");
+    var outside = Files.writeString(fixture.root("source").resolve("outside"), "secret");
+    Files.setLastModifiedTime(outside, Files.getLastModifiedTime(inside));
+    Files.createSymbolicLink(path("source"), Path.of("inside"));
+    var fingerprint = fingerprint("source");
+    var hash = new HashFile(NAME, "films", fingerprint, FileRateLimit.NONE, 60_000);
+    var hashFile = OriginFileReadContract.HASH_FILE.at("source");
+    assertThat(fixture.readFile("source", NAME, "films", fingerprint, 0, 6))
+        .asString(UTF_8)
+        .isEqualTo("public");
+
+    Files.delete(path("source"));
+    Files.createSymbolicLink(path("source"), Path.of("../outside"));
+
+    assertThatThrownBy(() -> fixture.readFile("source", NAME, "films", fingerprint, 0, 6))
+        .matches(thrown -> KintsugiException.from(thrown).is(FailureCode.NOT_FOUND));
+    assertThatThrownBy(() -> fixture.request(hashFile, hash))
+        .matches(thrown -> KintsugiException.from(thrown).is(FailureCode.NOT_FOUND));
+  }
+
+  @Test
+  void deltaDoesNotReuseAFileOutsideTheSourceDirectory() throws Exception {
+    start();
+    var secret = FileSyncTest.random(1, BYTES);
+    Files.write(fixture.root("target").resolve("outside"), secret);
+    Files.createSymbolicLink(path("target"), Path.of("../outside"));
+    Files.write(path("source"), swapFirstChunks(secret));
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "films", false);
+
+    FileSyncTest.assertFails(
+        FailureCode.NOT_FOUND, () -> syncClient.sync("target", "source", NAME));
   }
 
   @Test

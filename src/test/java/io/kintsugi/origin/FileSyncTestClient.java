@@ -34,6 +34,8 @@ final class FileSyncTestClient {
 
   volatile @Nullable Instant modified;
 
+  volatile @Nullable String sourceSha256;
+
   volatile long bytesPerSecond;
 
   volatile String cancelAtPhase = "";
@@ -79,6 +81,7 @@ final class FileSyncTestClient {
                 sourceId,
                 null,
                 null,
+                sourceSha256,
                 trust,
                 expectedTarget,
                 FileRateLimit.fixed(bytesPerSecond),

@@ -417,6 +417,12 @@ public final class OriginFixture {
 
   byte[] readFile(String id, String path, Fingerprint fingerprint, long offset, long length)
       throws Exception {
+    return readFile(id, path, "", fingerprint, offset, length);
+  }
+
+  byte[] readFile(
+      String id, String path, String boundary, Fingerprint fingerprint, long offset, long length)
+      throws Exception {
     return onContext(
             () -> {
               var source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
@@ -424,7 +430,8 @@ public final class OriginFixture {
               return env.bus()
                   .request(
                       OriginFileReadContract.READ_FILE.at(id),
-                      new ReadFile(path, fingerprint, offset, length, source.ticket()))
+                      new ReadFile(
+                          path, boundary, fingerprint, offset, length, null, source.ticket()))
                   .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
                   .compose(_ -> bytes);
             })
@@ -446,7 +453,8 @@ public final class OriginFixture {
         }
         all.appendBuffer(bytes);
       });
-      var request = new ReadFile(path, fingerprint, 0, fingerprint.sizeBytes(), source.ticket());
+      var request =
+          new ReadFile(path, "", fingerprint, 0, fingerprint.sizeBytes(), null, source.ticket());
       return env.bus()
           .request(OriginFileReadContract.READ_FILE.at(id), request)
           .compose(_ -> failed.future());

@@ -144,25 +144,28 @@ public final class OriginFileReadContract {
 
   /// Reads a range. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs.
   ///
+  /// @param boundary the directory that a symbolic link must not lead out of; empty for the root
   /// @param checksums must cover the range; the stream fails with CORRUPT instead of sending any
   ///   part of a block that does not match. Null to read without verification.
   public record ReadFile(
       String path,
+      String boundary,
       Fingerprint fingerprint,
       long offset,
       long lengthBytes,
       @Nullable BlockChecksums checksums,
-      StreamTicket ticket) {
-    public ReadFile(
-        String path, Fingerprint fingerprint, long offset, long lengthBytes, StreamTicket ticket) {
-      this(path, fingerprint, offset, lengthBytes, null, ticket);
-    }
-  }
+      StreamTicket ticket) {}
 
   /// Hashes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs before or
   /// after reading, and with TIMEOUT after `timeoutMillis`.
+  ///
+  /// @param boundary see [ReadFile]
   public record HashFile(
-      String path, Fingerprint fingerprint, FileRateLimit rateLimit, long timeoutMillis) {}
+      String path,
+      String boundary,
+      Fingerprint fingerprint,
+      FileRateLimit rateLimit,
+      long timeoutMillis) {}
 
   /// The hex-encoded SHA-256, the size and the block checksums of a file.
   public record FileHash(String sha256, long sizeBytes, BlockChecksums checksums) {}

@@ -43,6 +43,8 @@ public final class OriginFileSyncContract {
   ///
   /// @param sourcePath null if equal to `path`
   /// @param sourceFingerprint the required source version, or null for the current one
+  /// @param sourceSha256 the required content, or null for any. The source is then indexed anew,
+  ///   and other content fails with CORRUPT (`what=source`) before anything is written.
   /// @param expectedTarget the precondition on the target, or null to replace any version
   /// @param rateLimit applied to each read and write separately
   /// @param epoch of the tree writer lease, checked before the new copy is published
@@ -53,6 +55,7 @@ public final class OriginFileSyncContract {
       String sourceOriginId,
       @Nullable String sourcePath,
       @Nullable Fingerprint sourceFingerprint,
+      @Nullable String sourceSha256,
       IndexTrust trust,
       @Nullable ExpectedTarget expectedTarget,
       FileRateLimit rateLimit,
@@ -147,7 +150,9 @@ public final class OriginFileSyncContract {
   ///
   /// @param readBytes file data read; 0 if the index was cached
   /// @param indexBytes index data read and written
-  public record ChunkIndexStats(long readBytes, @JsonProperty("recipeBytes") long indexBytes) {}
+  /// @param sha256 of the data that the index was built from; null if the index was cached
+  public record ChunkIndexStats(
+      long readBytes, @JsonProperty("recipeBytes") long indexBytes, @Nullable String sha256) {}
 
   private OriginFileSyncContract() {}
 }

@@ -33,15 +33,17 @@ public final class FileSyncClient {
   /// @param replaced the replica to overwrite, or null if the path must not exist
   /// @param quarantine whether to preserve the overwritten content
   /// @param donor the replica to copy, which must still have this fingerprint
+  /// @param sha256 the content that the donor must supply
   record SyncRequest(
       Source target,
       String path,
       @Nullable FileReplica replaced,
       boolean quarantine,
       FileReplica donor,
+      String sha256,
       IndexTrust trust) {
     SyncRequest withTrust(IndexTrust other) {
-      return new SyncRequest(target, path, replaced, quarantine, donor, other);
+      return new SyncRequest(target, path, replaced, quarantine, donor, sha256, other);
     }
   }
 
@@ -75,6 +77,7 @@ public final class FileSyncClient {
                 request.donor().originId(),
                 request.donor().path(),
                 request.donor().fingerprint(),
+                request.sha256(),
                 request.trust(),
                 new ExpectedTarget(
                     replaced == null ? null : replaced.fingerprint(),

@@ -278,7 +278,7 @@ public final class ReplicaHealer {
     corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Copying from " + donor.originId());
     var request =
         new FileSyncClient.SyncRequest(
-            copy.source(), copy.path(), copy, true, donor, IndexTrust.SOURCE_ONLY);
+            copy.source(), copy.path(), copy, true, donor, heal.sha256(), IndexTrust.SOURCE_ONLY);
     return syncClient
         .sync(request, rateLimit)
         .compose(result ->

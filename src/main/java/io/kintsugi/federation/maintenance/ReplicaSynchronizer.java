@@ -375,7 +375,7 @@ public final class ReplicaSynchronizer {
     var path = TreePathMapper.toPath(source, sync.key());
     var request =
         new FileSyncClient.SyncRequest(
-            source, path, replaced, quarantine, sync.primary(), IndexTrust.BOTH);
+            source, path, replaced, quarantine, sync.primary(), sync.sha256(), IndexTrust.BOTH);
     FileRateLimit rateLimit = sync.pass().tree.rateLimit();
     return verifyPrimary(sync, rateLimit)
         .compose(_ -> syncClient.sync(request, rateLimit))

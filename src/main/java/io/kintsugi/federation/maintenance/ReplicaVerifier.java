@@ -52,7 +52,10 @@ public final class ReplicaVerifier {
     long timeoutMillis =
         call.timeoutMillis() + fingerprint.sizeBytes() / Math.max(1, minBytesPerSecond / 1_000);
     return env.bus()
-        .request(call, new HashFile(path, fingerprint, rateLimit, timeoutMillis), timeoutMillis)
+        .request(
+            call,
+            new HashFile(path, replica.source().path(), fingerprint, rateLimit, timeoutMillis),
+            timeoutMillis)
         .compose(hash ->
             env.bus()
                 .request(

@@ -167,6 +167,7 @@ final class FailoverReadStream {
             OriginFileReadContract.READ_FILE.at(current.originId()),
             new ReadFile(
                 current.path(),
+                current.source().path(),
                 current.fingerprint(),
                 slice.offset() + skippedBytes,
                 slice.lengthBytes() - skippedBytes,

@@ -382,7 +382,13 @@ public final class WriteIntentReplayer {
           .request(
               OriginFileReadContract.READ_FILE.at(donor.originId()),
               new ReadFile(
-                  donor.path(), donor.fingerprint(), 0, intent.sizeBytes(), bytes.ticket()))
+                  donor.path(),
+                  donor.source().path(),
+                  donor.fingerprint(),
+                  0,
+                  intent.sizeBytes(),
+                  null,
+                  bytes.ticket()))
           .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
       return result;
     }

@@ -47,7 +47,8 @@ public final class FileHasher {
     long deadlineNanos =
         origin.env().nanos() + Duration.ofMillis(request.timeoutMillis()).toNanos();
     return awaitStableFingerprint(origin, request)
-        .compose(_ -> FileRangeReader.open(origin, request.path(), request.fingerprint()))
+        .compose(_ ->
+            FileRangeReader.open(origin, request.path(), request.boundary(), request.fingerprint()))
         .compose(file -> {
           var hasher = new FileHasher(origin, request, file, deadlineNanos);
           file.adviseSequentialRead(0, request.fingerprint().sizeBytes());
@@ -102,7 +103,7 @@ public final class FileHasher {
 
   private void finish() {
     origin
-        .run(() -> FileStat.fingerprint(origin, request.path()))
+        .run(() -> FileStat.fingerprint(origin, request.path(), request.boundary()))
         .onSuccess(current -> {
           if (current.equals(request.fingerprint()) && offset == current.sizeBytes()) {
             result.complete(digest.finish());

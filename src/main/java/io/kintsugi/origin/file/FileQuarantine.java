@@ -144,7 +144,7 @@ public final class FileQuarantine {
                 origin
                     .driver()
                     .createAssembling(
-                        name, FileStat.contentPath(origin, path), fingerprint.sizeBytes()),
+                        name, FileStat.contentPath(origin, path, ""), fingerprint.sizeBytes()),
             origin::closeAsync)
         .compose(file ->
             forEachRange(

@@ -61,7 +61,7 @@ public final class FileRangeReader extends RangeStreamer {
           FailureCode.INVALID_REQUEST, "Range is outside the file: " + request);
     }
     long startNanos = origin.env().nanos();
-    return open(origin, request.path(), request.fingerprint())
+    return open(origin, request.path(), request.boundary(), request.fingerprint())
         .compose(file -> {
           var sink = origin.env().streams().connect(request.ticket());
           new FileRangeReader(origin, request, file, sink, startNanos).stream();
@@ -71,14 +71,14 @@ public final class FileRangeReader extends RangeStreamer {
 
   /// Opens a file through the read circuit breaker. Fails with CONFLICT if it has changed.
   static Future<StorageDriver.ReadHandle> open(
-      FileOrigin origin, String path, Fingerprint fingerprint) {
+      FileOrigin origin, String path, String boundary, Fingerprint fingerprint) {
     return origin
         .withCircuitBreaker(
             IoOperationType.READ,
             () ->
                 origin
                     .runChecked(
-                        () -> openIfUnchanged(origin, path, fingerprint),
+                        () -> openIfUnchanged(origin, path, boundary, fingerprint),
                         lateResult -> lateResult.ifPresent(origin::closeAsync))
                     .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause)))
         .map(file -> file.orElseThrow(() -> FileStat.fileChanged(origin, path)));
@@ -86,8 +86,9 @@ public final class FileRangeReader extends RangeStreamer {
 
   /// Checks the fingerprint before and after opening, to detect a concurrent replacement. Blocks.
   private static Optional<StorageDriver.ReadHandle> openIfUnchanged(
-      FileOrigin origin, String path, Fingerprint fingerprint) throws DriverException {
-    var target = FileStat.locate(origin, path, "");
+      FileOrigin origin, String path, String boundary, Fingerprint fingerprint)
+      throws DriverException {
+    var target = FileStat.locate(origin, path, boundary);
     if (!FileStat.fingerprint(target.entry()).equals(fingerprint)) {
       return Optional.empty();
     }
@@ -95,7 +96,7 @@ public final class FileRangeReader extends RangeStreamer {
     boolean unchanged = false;
     try {
       unchanged =
-          FileStat.fingerprint(origin, path).equals(fingerprint)
+          FileStat.fingerprint(origin, path, boundary).equals(fingerprint)
               && file.sizeBytes() == fingerprint.sizeBytes();
     } finally {
       if (!unchanged) {
@@ -173,7 +174,8 @@ public final class FileRangeReader extends RangeStreamer {
   }
 
   private void checkFingerprint() throws DriverException {
-    if (!FileStat.fingerprint(origin, request.path()).equals(request.fingerprint())) {
+    if (!FileStat.fingerprint(origin, request.path(), request.boundary())
+        .equals(request.fingerprint())) {
       throw FileStat.fileChanged(origin, request.path());
     }
   }

@@ -40,14 +40,17 @@ public final class FileStat {
   }
 
   /// Returns the path to open for a file's content, which is another one if the file is a link.
-  public static String contentPath(FileOrigin origin, String path) throws DriverException {
-    return origin.hasDirectories() ? locate(origin, path, "").path() : path;
+  ///
+  /// @param boundary the directory that a link must not lead out of
+  public static String contentPath(FileOrigin origin, String path, String boundary)
+      throws DriverException {
+    return origin.hasDirectories() ? locate(origin, path, boundary).path() : path;
   }
 
   /// Opens a regular file or a link to one.
   public static StorageDriver.ReadHandle openRead(FileOrigin origin, String path)
       throws DriverException {
-    return origin.driver().openRead(contentPath(origin, path));
+    return origin.driver().openRead(contentPath(origin, path, ""));
   }
 
   static SymbolicLinkResolver.Target locate(FileOrigin origin, String path, String boundary)

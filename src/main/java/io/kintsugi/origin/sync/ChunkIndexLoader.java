@@ -1,5 +1,6 @@
 package io.kintsugi.origin.sync;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
@@ -18,6 +19,8 @@ import io.kintsugi.origin.runtime.FileRateSupplier;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /// Returns the chunk index of a file from the origin's cache, or builds and caches it by reading
@@ -35,12 +38,15 @@ final class ChunkIndexLoader {
   ///
   /// @param readBytes file data read; 0 if the index was cached
   /// @param indexBytes index data read and written
-  record LoadedIndex(ChunkIndexRecord record, long readBytes, long indexBytes) {}
+  /// @param sha256 of the data read; null if the index was cached
+  record LoadedIndex(
+      ChunkIndexRecord record, long readBytes, long indexBytes, @Nullable String sha256) {}
 
   private final FileOrigin origin;
   private final LoadRequest request;
   private final SyncObserver observer;
   private final ByteRateLimiter rateLimiter;
+  private final MessageDigest sha256 = Digests.newDigest("SHA-256");
 
   private ChunkIndexLoader(FileOrigin origin, LoadRequest request, SyncObserver observer) {
     this.origin = origin;
@@ -62,7 +68,7 @@ final class ChunkIndexLoader {
         .compose(state -> {
           var cached = state.lookup().record();
           return cached != null && hasUsableChunkSizes(cached)
-              ? Future.succeededFuture(new LoadedIndex(cached, 0, state.lookup().readBytes()))
+              ? Future.succeededFuture(new LoadedIndex(cached, 0, state.lookup().readBytes(), null))
               : buildIndex(state.fingerprint(), state.lookup().readBytes());
         });
   }
@@ -130,7 +136,8 @@ final class ChunkIndexLoader {
     origin
         .run(() -> {
           int read = file.read(buffer.clear(), offset);
-          builder.update(buffer.flip());
+          sha256.update(buffer.flip().duplicate());
+          builder.update(buffer);
           return read;
         })
         .onSuccess(read -> {
@@ -158,7 +165,11 @@ final class ChunkIndexLoader {
         fingerprint.sizeBytes() < DeltaPlan.MIN_FILE_BYTES || !origin.isWritable()
             ? 0
             : ChunkIndexStore.save(origin.driver(), record);
-    return new LoadedIndex(record, fingerprint.sizeBytes(), indexBytes + savedBytes);
+    return new LoadedIndex(
+        record,
+        fingerprint.sizeBytes(),
+        indexBytes + savedBytes,
+        HexFormat.of().formatHex(sha256.digest()));
   }
 
   private KintsugiException fileChanged() {

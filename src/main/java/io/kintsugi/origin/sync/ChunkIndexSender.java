@@ -76,7 +76,8 @@ final class ChunkIndexSender {
   private void send(ChunkIndexLoader.LoadedIndex loaded) {
     keepaliveTimer.cancel();
     var header =
-        JsonCodec.encodeToString(new ChunkIndexStats(loaded.readBytes(), loaded.indexBytes()))
+        JsonCodec.encodeToString(
+                new ChunkIndexStats(loaded.readBytes(), loaded.indexBytes(), loaded.sha256()))
             + "\n";
     write(Buffer.buffer(header.getBytes(UTF_8)));
     var bytes = loaded.record().encode();

@@ -178,9 +178,12 @@ final class DeltaApplier {
             OriginFileReadContract.READ_FILE.at(source.originId()),
             new ReadFile(
                 record.path(),
+                // Wherever a link leads, only the content of the chunk index is accepted.
+                "",
                 UserFilePaths.toContract(record.fingerprint()),
                 range.position(),
                 range.lengthBytes(),
+                null,
                 input.ticket()))
         .onFailure(cause -> {
           var failure = ChunkIndexFetcher.toSourceFailure(source.originId(), cause);

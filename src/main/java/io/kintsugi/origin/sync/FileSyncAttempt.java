@@ -74,12 +74,15 @@ final class FileSyncAttempt {
 
   Future<Void> run(List<Piece> pieces, SyncObserver observer) {
     var path = request.path();
+    var target = request.expectedTarget();
+    var boundary = target == null ? "" : target.requiredDirectory();
     return origin
         .runChecked(
             () ->
                 origin.withDirectoriesPinned(() -> {
                   createDirectories();
-                  var basePath = base.reused() ? FileStat.contentPath(origin, path) : null;
+                  var basePath =
+                      base.reused() ? FileStat.contentPath(origin, path, boundary) : null;
                   var driver = origin.driver();
                   return inheritance.protect(
                       origin, driver.createAssembling(path, basePath, chunkIndex().sizeBytes()));

@@ -181,7 +181,8 @@ final class FileSyncTask {
             request.sourceOriginId(),
             path,
             cachedTarget == null ? null : cachedTarget.sizes().normalBytes(),
-            request.trust() == IndexTrust.NONE,
+            // The source origin can plant any cached index.
+            request.trust() == IndexTrust.NONE || request.sourceSha256() != null,
             request.rateLimit());
     activeFetcher = fetcher;
     return fetcher
@@ -200,11 +201,25 @@ final class FileSyncTask {
                     + " was changed concurrently",
                 FailureReason.FILE_CHANGED);
           }
+          requireSourceContent(path, fetched.stats().sha256());
           stats.sourceReadBytes += fetched.stats().readBytes();
           stats.sourceIndexCached = fetched.stats().readBytes() == 0;
           stats.indexBytes += fetched.stats().indexBytes();
           return new Indexes(fetched.record(), cachedTarget);
         });
+  }
+
+  /// Every transferred chunk is checked against the index, so an index of the right content also
+  /// stops a source that serves other data later.
+  private void requireSourceContent(String path, @Nullable String indexedSha256) {
+    var required = request.sourceSha256();
+    if (required != null && !required.equals(indexedSha256)) {
+      throw KintsugiException.of(
+          FailureCode.CORRUPT,
+          "File %s on origin %s does not match its expected hash"
+              .formatted(path, request.sourceOriginId()),
+          FailureReason.SOURCE);
+    }
   }
 
   private Future<Indexes> fetchSourceAttributes(Indexes indexes) {
