@@ -287,7 +287,10 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         name,
         file -> {
           if (!file.hasOtherNames()) {
-            LocalFileAttributes.write(file, attributes);
+            // Another user may have swapped a new directory for a file.
+            LocalFileAttributes.write(
+                file,
+                file.attributes().isDirectory() ? attributes : attributes.withoutPrivileges());
           }
           return true;
         });

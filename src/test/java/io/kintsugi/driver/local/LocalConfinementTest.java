@@ -163,6 +163,14 @@ class LocalConfinementTest {
   }
 
   @Test
+  void fileThatTakesThePlaceOfANewDirectoryGetsNoPrivileges() throws Exception {
+    var owner = driver.readAttributes("d/f");
+    driver.writeAttributes(
+        "d/f", new UserFileAttributes(06755, owner.uid(), owner.gid(), Map.of()));
+    assertThat(driver.readAttributes("d/f").mode()).isEqualTo(0755);
+  }
+
+  @Test
   void swappedTemporaryFileIsNeitherChangedNorReadNorPublished() throws Exception {
     try (var file = driver.createAssembling("d/new", null, 1)) {
       var temp = driver.list("d").stream().filter(name -> !name.equals("f")).findAny();
