@@ -25,7 +25,7 @@ class MemoryBudgetsTest {
     long sum = 0;
     for (var method : MemoryBudgets.class.getDeclaredMethods()) {
       if (Modifier.isPublic(method.getModifiers())
-          && method.getName().matches("(?!heap|offHeap).*Bytes")) {
+          && method.getName().matches("(?!heap|offHeap|max).*Bytes")) {
         sum += (long) method.invoke(budgets);
       }
     }

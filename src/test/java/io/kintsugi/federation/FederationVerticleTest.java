@@ -243,7 +243,9 @@ class FederationVerticleTest {
   @Test
   void listingGivesUpOnSourceThatNeverFillsThePage() {
     var origin = addOrigin("a");
-    IntStream.range(0, 100).forEach(i -> origin.put("same-" + i, "1"));
+    // These names sort after the position to which a listing skips for their common prefix.
+    var stem = "same-" + Character.toString(Character.MAX_CODE_POINT);
+    IntStream.range(0, 100).forEach(i -> origin.put(stem + i, "1"));
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
     var tree = Objects.requireNonNull(files.trees.get("b-1"));
     var env = withMinutePerRequest(caller.env());
