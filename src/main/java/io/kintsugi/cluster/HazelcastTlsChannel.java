@@ -20,6 +20,9 @@ import javax.net.ssl.SSLException;
 /// may unblock the other, and therefore wakes it. Between calls, inbound buffers are ready for
 /// writing and outbound buffers for reading.
 final class HazelcastTlsChannel {
+  /// A handshake needs fewer than ten, but the engine would accept warnings without end.
+  private static final int MAX_HANDSHAKE_RECORDS = 32;
+
   private final SSLEngine engine;
   private final Consumer<SSLException> onFailure;
   private volatile boolean authenticated;
@@ -63,6 +66,8 @@ final class HazelcastTlsChannel {
     private final ByteBuffer plaintext =
         ByteBuffer.allocate(engine.getSession().getApplicationBufferSize()).flip();
 
+    private int handshakeRecords;
+
     Decoder() {
       src = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
     }
@@ -76,6 +81,9 @@ final class HazelcastTlsChannel {
           plaintext.flip();
           if (!completeStep(result)) {
             return checkNotStuck(result);
+          }
+          if (!authenticated && ++handshakeRecords > MAX_HANDSHAKE_RECORDS) {
+            throw new SSLException("The peer does not finish the TLS handshake");
           }
           if (result.bytesProduced() == 0) {
             channel.outboundPipeline().wakeup();

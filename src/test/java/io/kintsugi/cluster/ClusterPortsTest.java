@@ -152,6 +152,19 @@ class ClusterPortsTest {
     }
   }
 
+  @Test
+  void handshakeThatNeverAdvancesIsClosed() throws IOException {
+    var userCanceledWarning = new byte[] {21, 3, 3, 0, 2, 1, 90};
+    var warnings = ByteBuffer.allocate(200 * userCanceledWarning.length);
+    while (warnings.hasRemaining()) {
+      warnings.put(userCanceledWarning);
+    }
+    try (var socket = new Socket(LOOPBACK, first.membershipPort())) {
+      socket.getOutputStream().write(warnings.array());
+      await().atMost(TIMEOUT).until(() -> isClosed(socket));
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void idleStrangersAreBoundedAndDisplaceNobodyElse(boolean bus) throws IOException {
