@@ -154,6 +154,13 @@ public final class DirectoryWalker {
 
   /// Returns up to `limit` entries. A batch is shorter only at the end or before an error.
   public Batch next(int limit) throws DriverException {
+    return next(limit, () -> {});
+  }
+
+  /// Like [#next(int)], for a caller that may give up.
+  ///
+  /// @param beforeListing runs before each listing; if it throws, the walker must be discarded
+  public Batch next(int limit, Runnable beforeListing) throws DriverException {
     if (rootIdentity == null) {
       rootIdentity = driver.identity();
     }
@@ -161,7 +168,7 @@ public final class DirectoryWalker {
     try {
       while (entries.size() < limit && !levels.isEmpty()) {
         var level = levels.element();
-        if (level.page.isEmpty() && !fetchPage(level)) {
+        if (level.page.isEmpty() && !fetchPage(level, beforeListing)) {
           ascend();
         }
         drainPage(level, limit, entries);
@@ -199,13 +206,14 @@ public final class DirectoryWalker {
   }
 
   /// Returns false if the directory has no more entries.
-  private boolean fetchPage(Level level) throws DriverException {
+  private boolean fetchPage(Level level, Runnable beforeListing) throws DriverException {
     while (level.page.isEmpty() && level.nextCursor != null) {
       try {
         if (level.prefix.length() > MAX_PATH_CHARS) {
           throw new DriverException(
               new DriverError.InvalidName(level.directory(), "the path is too long"));
         }
+        beforeListing.run();
         var page = pages.list(level.directory(), level.nextCursor, pageEntries);
         level.page.addAll(page.entries());
         level.nextCursor = page.next();

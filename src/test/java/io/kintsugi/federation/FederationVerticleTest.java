@@ -267,6 +267,16 @@ class FederationVerticleTest {
                 () -> origins.start().compose(_ -> locator.newLister(tree, request).listPage())),
         "do not fill the page");
     assertThat(files.listings).hasSizeLessThan(5);
+    assertThat(files.listings.getLast().timeoutMillis()).isNotNull();
+
+    files.listings.clear();
+    assertFails(
+        FailureCode.TIMEOUT,
+        () ->
+            caller.runOnContext(
+                () -> locator.newLister(tree, request).listPage(Duration.ofSeconds(90))),
+        "took too long");
+    assertThat(files.listings).hasSize(1);
   }
 
   /// Returns an environment whose clock advances by a minute whenever it is read.

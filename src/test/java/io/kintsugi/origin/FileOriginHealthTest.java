@@ -71,6 +71,21 @@ class FileOriginHealthTest {
         path -> drivers.computeIfAbsent(path.toString(), _ -> new FaultyDriver(path)));
   }
 
+  @Test
+  void recursiveListingEndsWithItsTimeoutAndDoesNotCountAsFailure() throws Exception {
+    Files.createDirectories(fixture.root("nas").resolve("c/d"));
+    start();
+    var method = OriginFileReadContract.LIST_FILES.at("nas");
+
+    OriginVerticleTest.assertFails(
+        FailureCode.UNAVAILABLE,
+        () -> fixture.request(method, new ListFiles("", "", 100, true, "", false, 0L)));
+
+    assertThat(health().operations().failed()).isZero();
+    assertThat(fixture.request(method, new ListFiles("", "", 100, true, "", false, 60_000L)).files())
+        .hasSize(2);
+  }
+
   private FaultyDriver driver() {
     return Objects.requireNonNull(drivers.get(fixture.root("nas").toString()));
   }

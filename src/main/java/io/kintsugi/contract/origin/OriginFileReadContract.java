@@ -64,13 +64,21 @@ public final class OriginFileReadContract {
   ///   root. Symbolic links are followed only to files below it.
   /// @param describeDirectories whether the first page starts with the directory itself, under the
   ///   empty path, and a recursive listing includes directories
+  /// @param timeoutMillis how long the caller waits, after which a recursive listing is abandoned;
+  ///     null for no limit
   public record ListFiles(
       String directory,
       String after,
       int max,
       boolean recursive,
       String requiredDirectory,
-      boolean describeDirectories) {
+      boolean describeDirectories,
+      @Nullable Long timeoutMillis) {
+    public ListFiles(
+        String directory, String after, int max, boolean recursive, String requiredDirectory, boolean describeDirectories) {
+      this(directory, after, max, recursive, requiredDirectory, describeDirectories, null);
+    }
+
     public ListFiles(
         String directory, String after, int max, boolean recursive, String requiredDirectory) {
       this(directory, after, max, recursive, requiredDirectory, false);

@@ -88,7 +88,8 @@ public final class SourceListCursor {
                 pageSize,
                 scope.recursive(),
                 source.path(),
-                describeDirectories),
+                describeDirectories,
+ TIMEOUT_MILLIS),
             TIMEOUT_MILLIS)
         .andThen(_ -> elapsedNanos += env.nanos() - startNanos)
         .map(this::acceptPage);

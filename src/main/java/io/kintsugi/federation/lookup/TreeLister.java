@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
@@ -41,6 +42,7 @@ public final class TreeLister {
   /// An origin can list directories without end, none of which adds a row.
   private static final Duration MAX_TIME_PER_SOURCE = Duration.ofMinutes(2);
 
+  private final RuntimeEnvironment env;
   private final FileLocator locator;
   private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
@@ -54,6 +56,7 @@ public final class TreeLister {
   private final Map<String, List<TreeObject>> objects = new HashMap<>();
   private final NavigableSet<String> skipped = new TreeSet<>(Utf8Order.COMPARATOR);
   private int failedSources;
+  private @Nullable Long deadlineNanos;
 
   TreeLister(
       RuntimeEnvironment env,
@@ -63,6 +66,7 @@ public final class TreeLister {
       BackgroundFileHasher hasher,
       Tree tree,
       ListEntries request) {
+    this.env = env;
     this.locator = locator;
     this.metadataLoader = metadataLoader;
     this.hasher = hasher;
@@ -91,6 +95,13 @@ public final class TreeLister {
     return failedSources > 0;
   }
 
+  /// Like [#listPage()], but fails with TIMEOUT instead of asking a source for more once the caller
+  /// has stopped waiting.
+  public Future<EntryPage> listPage(Duration timeout) {
+    deadlineNanos = env.nanos() + timeout.toNanos();
+    return listPage();
+  }
+
   public Future<EntryPage> listPage() {
     if (max == 0) {
       return Future.succeededFuture(
@@ -117,6 +128,11 @@ public final class TreeLister {
     while (rows.size() <= max) {
       var emptySources = merger.sourcesNeedingInput();
       if (!emptySources.isEmpty()) {
+        if (deadlineNanos != null && env.nanos() - deadlineNanos > 0) {
+          return Future.failedFuture(
+              KintsugiException.of(
+                  FailureCode.TIMEOUT, "Listing bucket " + tree.name() + " took too long. Use a longer prefix."));
+        }
         return Future.join(emptySources.stream().map(this::fill).toList())
             .compose(_ -> collectRows());
       }

@@ -1,5 +1,7 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.contract.TreeContract;
+import java.time.Duration;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.EntryPage;
@@ -43,7 +45,7 @@ public final class TreeMetadataService {
     long startSequence = metadataCache.currentSequence();
     return locator
         .newLister(tree, request)
-        .listPage()
+        .listPage(Duration.ofMillis(TreeContract.LIST_ENTRIES.timeoutMillis()))
         .onSuccess(page -> metadataCache.update(startSequence, tree, request, page))
         .recover(cause ->
             fallBackToCache(

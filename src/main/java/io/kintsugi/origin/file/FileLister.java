@@ -114,7 +114,7 @@ public final class FileLister {
     var cached = walkers.remove(new ListingCursor(request.directory(), request.after()));
     return origin
         .runChecked(() -> {
-          var result = readPage(request, cached == null ? newWalker(request) : cached.walker());
+          var result = readPage(request, cached == null ? newWalker(request) : cached.walker(), () -> requireCallerWaiting(request, now));
           // If the required directory disappeared during the walk, its files must not appear
           // deleted.
           origin.requireAvailableDirectory(request.requiredDirectory());
@@ -128,6 +128,16 @@ public final class FileLister {
           }
           return result.page();
         });
+  }
+
+  /// An origin can present directories without end. A large tree is no fault, so this failure does
+  /// not count against the origin's health.
+  private void requireCallerWaiting(ListFiles request, long startNanos) {
+    var timeoutMillis = request.timeoutMillis();
+    if (timeoutMillis != null
+        && Duration.ofNanos(origin.env().nanos() - startNanos).toMillis() >= timeoutMillis) {
+      throw origin.unavailable("did not list a page within " + timeoutMillis + " ms");
+    }
   }
 
   private void cacheWalker(String directory, WalkResult result) {
@@ -170,7 +180,7 @@ public final class FileLister {
     return path;
   }
 
-  private WalkResult readPage(ListFiles request, DirectoryWalker initialWalker)
+  private WalkResult readPage(ListFiles request, DirectoryWalker initialWalker, Runnable checkDeadline)
       throws DriverException {
     var walker = initialWalker;
     int prefixLength = request.directory().isEmpty() ? 0 : request.directory().length() + 1;
@@ -183,7 +193,7 @@ public final class FileLister {
         i < MAX_BATCHES && files.size() < request.max() && unreadable.size() < MAX_UNREADABLE;
         i++) {
       @Nullable DirectoryWalker restarted = null;
-      var batch = walker.next(request.max() - files.size());
+      var batch = walker.next(request.max() - files.size(), checkDeadline);
       var entries = batch.entries();
       for (int index = 0; index < entries.size(); index++) {
         var found = entries.get(index);
@@ -200,6 +210,7 @@ public final class FileLister {
         if (found.entry().kind() != StorageDriver.Kind.DIRECTORY) {
           addFile(request, next, found.entry(), files, skipped);
         } else if (request.describeDirectories()) {
+          checkDeadline.run();
           boolean hasChild =
               index + 1 < entries.size()
                   && entries.get(index + 1).cursor().startsWith(found.cursor());
