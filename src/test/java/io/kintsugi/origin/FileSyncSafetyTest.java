@@ -331,6 +331,23 @@ class FileSyncSafetyTest {
   }
 
   @Test
+  void linkInPlaceOfIndexCacheDoesNotFailCopy() throws Exception {
+    start(LocalDriver::new);
+    var outside = Files.createDirectory(fixture.root("outside"));
+    for (var id : List.of("source", "target")) {
+      Files.createSymbolicLink(fixture.root(id).resolve(".kintsugi-recipes"), outside);
+    }
+    for (var content : List.of(new byte[10], new byte[3 << 20])) {
+      Files.write(path("source"), content);
+
+      syncClient.sync("target", "source", NAME);
+
+      assertThat(path("target")).hasBinaryContent(content);
+    }
+    assertThat(outside).isEmptyDirectory();
+  }
+
+  @Test
   void copyIsNeverSetuidOrSetgid() throws Exception {
     start(path ->
         path.endsWith("target") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));

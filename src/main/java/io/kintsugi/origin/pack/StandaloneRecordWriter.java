@@ -1,5 +1,6 @@
 package io.kintsugi.origin.pack;
 
+import io.kintsugi.origin.shard.ShardFileCreator;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.driver.DriverException;
@@ -39,7 +40,7 @@ final class StandaloneRecordWriter {
 
   private boolean writeFile(ShardRecord record) throws DriverException {
     var bytes = record.bytes().view();
-    try (var file = origin.driver().createNew(record.name())) {
+    try (var file = ShardFileCreator.create(origin, record.name(), () -> origin.driver().createNew(record.name()))) {
       file.write(bytes.slice(0, ShardHeader.BYTES));
       file.write(ByteBuffer.allocate(PackRecord.GAP_BYTES));
       file.write(bytes.position(ShardHeader.BYTES));

@@ -83,7 +83,24 @@ final class ChunkIndexStore {
     }
   }
 
+  /// Leaves the origin without a cache if a link or file has taken the name of the directory.
+  static void createDirectory(StorageDriver driver) throws DriverException {
+    try {
+      driver.createDirectory(DIRECTORY);
+    } catch (DriverException e) {
+      if (!(e.error() instanceof DriverError.AlreadyExists)) {
+        throw e;
+      }
+    }
+  }
+
   static void delete(StorageDriver driver, String path) throws DriverException {
-    driver.remove(cachePath(path));
+    try {
+      driver.remove(cachePath(path));
+    } catch (DriverException e) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
+        throw e;
+      }
+    }
   }
 }

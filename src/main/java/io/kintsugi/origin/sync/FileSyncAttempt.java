@@ -96,7 +96,7 @@ final class FileSyncAttempt {
 
   private void createDirectories() throws DriverException {
     // This directory also signals to the temporary file sweeper that the origin was written to.
-    origin.driver().createDirectory(ChunkIndexStore.DIRECTORY);
+    ChunkIndexStore.createDirectory(origin.driver());
     var expectedTarget = request.expectedTarget();
     if (base.fingerprint() == null && expectedTarget != null) {
       FileStat.createParentDirectories(
