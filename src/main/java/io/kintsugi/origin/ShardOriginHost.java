@@ -212,6 +212,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
       ShardHandle.requireValidLocation(packLocation);
     }
     origin.requireOwned(request.incarnation());
+    origin.requireScannable(request.scanTaskId(), request.depth());
     return ShardVerifier.verify(
         origin,
         ShardVerifier.parseName(request.name()),

@@ -23,6 +23,10 @@ import org.jspecify.annotations.Nullable;
 final class FaultyDriver extends ForwardingDriver {
   volatile @Nullable DriverError onWrite;
   volatile @Nullable DriverError onRead;
+
+  /// Unlike `onRead`, this spares listings and the marker, and therefore probes.
+  volatile @Nullable DriverError onDataRead;
+
   volatile @Nullable DriverError onDirectoryFlush;
   volatile @Nullable CountDownLatch hangOnRead;
   volatile boolean readOnly;
@@ -255,6 +259,7 @@ final class FaultyDriver extends ForwardingDriver {
         try {
           await(hangOnRead);
           delay(readDelayMillis);
+          throwIfSet(onDataRead);
           throwIfSet(onRead);
           throwIfSet(
               disconnects.get() == openedAt ? null : new DriverError.Disconnected(name, "closed"));

@@ -82,7 +82,8 @@ class FileOriginHealthTest {
         () -> fixture.request(method, new ListFiles("", "", 100, true, "", false, 0L)));
 
     assertThat(health().operations().failed()).isZero();
-    assertThat(fixture.request(method, new ListFiles("", "", 100, true, "", false, 60_000L)).files())
+    assertThat(
+            fixture.request(method, new ListFiles("", "", 100, true, "", false, 60_000L)).files())
         .hasSize(2);
   }
 

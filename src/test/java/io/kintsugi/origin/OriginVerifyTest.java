@@ -33,6 +33,7 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.FakePolicyService;
 import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -261,6 +262,68 @@ class OriginVerifyTest {
     latch.countDown();
     assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
         .isEqualTo(HealthStatus.HEALTHY);
+    assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
+  }
+
+  @Test
+  void scanSkipsOriginWhoseReadsTimeOutUntilOneSucceeds() throws Exception {
+    fixture.grantScanBandwidth(7);
+    var partition = SHARDS.name(0).partition();
+    driver.onDataRead = new DriverError.Timeout("x");
+    for (int i = 0; i < 3; i++) {
+      assertThat(verify(DEEP).status()).isEqualTo(UNREACHABLE);
+      fixture.check("disk-1");
+      fixture.check("disk-1");
+    }
+    int reads = driver.reads.get();
+
+    var skipped = fixture.verifyPartition("disk-1", partition, DEEP, 7L);
+
+    assertThat(driver.reads).hasValue(reads);
+    assertThat(skipped.findings()).extracting(ShardFinding::status).containsExactly(UNREACHABLE);
+    driver.onDataRead = null;
+    assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
+    assertThat(fixture.verifyPartition("disk-1", partition, DEEP, 7L).findings())
+        .extracting(ShardFinding::status)
+        .containsExactly(HEALTHY);
+  }
+
+  @Test
+  void probesDoNotClearRepeatedReadTimeouts() throws Exception {
+    fixture.stop(deployment);
+    var noCooldown = new JsonObject().put("local", new JsonObject().put("calmMaxMillis", 1));
+    fixture.with("health", noCooldown).start(_ -> driver);
+    driver.onDataRead = new DriverError.Timeout("x");
+    for (int i = 0; i < 2; i++) {
+      verify(DEEP);
+      fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
+    }
+    verify(DEEP);
+
+    await().until(() -> fixture.check("disk-1").health().isUp());
+
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.DEGRADED);
+    assertThat(fixture.state("disk-1").reason()).contains("reads keep timing out");
+    driver.onDataRead = null;
+    fixture.read("disk-1", SHARDS, 0, 0, 10);
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).reason()).isNull();
+  }
+
+  @Test
+  void writeReplacesLinkOrFileInPlaceOfPartition() throws Exception {
+    var partition = file().getParent();
+    var outside = Files.move(partition, directory.resolve("outside"));
+    Files.createSymbolicLink(partition, outside);
+
+    fixture.write("disk-1", SHARDS, 0);
+
+    assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
+    assertThat(Files.isSymbolicLink(partition)).isFalse();
+    Files.delete(file());
+    assertThat(outside.toFile().list()).hasSize(1);
+    Files.delete(partition);
+    Files.createFile(partition);
+    fixture.write("disk-1", SHARDS, 0);
     assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
   }
 

@@ -65,7 +65,7 @@ public final class OriginFileReadContract {
   /// @param describeDirectories whether the first page starts with the directory itself, under the
   ///   empty path, and a recursive listing includes directories
   /// @param timeoutMillis how long the caller waits, after which a recursive listing is abandoned;
-  ///     null for no limit
+  ///   null for no limit
   public record ListFiles(
       String directory,
       String after,
@@ -75,7 +75,12 @@ public final class OriginFileReadContract {
       boolean describeDirectories,
       @Nullable Long timeoutMillis) {
     public ListFiles(
-        String directory, String after, int max, boolean recursive, String requiredDirectory, boolean describeDirectories) {
+        String directory,
+        String after,
+        int max,
+        boolean recursive,
+        String requiredDirectory,
+        boolean describeDirectories) {
       this(directory, after, max, recursive, requiredDirectory, describeDirectories, null);
     }
 

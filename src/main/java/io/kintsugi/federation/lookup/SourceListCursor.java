@@ -89,7 +89,7 @@ public final class SourceListCursor {
                 scope.recursive(),
                 source.path(),
                 describeDirectories,
- TIMEOUT_MILLIS),
+                TIMEOUT_MILLIS),
             TIMEOUT_MILLIS)
         .andThen(_ -> elapsedNanos += env.nanos() - startNanos)
         .map(this::acceptPage);

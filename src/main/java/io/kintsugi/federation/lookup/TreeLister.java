@@ -1,6 +1,5 @@
 package io.kintsugi.federation.lookup;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.common.ConflictAliases;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
@@ -10,6 +9,7 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
@@ -131,7 +131,8 @@ public final class TreeLister {
         if (deadlineNanos != null && env.nanos() - deadlineNanos > 0) {
           return Future.failedFuture(
               KintsugiException.of(
-                  FailureCode.TIMEOUT, "Listing bucket " + tree.name() + " took too long. Use a longer prefix."));
+                  FailureCode.TIMEOUT,
+                  "Listing bucket " + tree.name() + " took too long. Use a longer prefix."));
         }
         return Future.join(emptySources.stream().map(this::fill).toList())
             .compose(_ -> collectRows());

@@ -1,8 +1,7 @@
 package io.kintsugi.federation.lookup;
 
-import io.kintsugi.contract.TreeContract;
-import java.time.Duration;
 import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
@@ -16,6 +15,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

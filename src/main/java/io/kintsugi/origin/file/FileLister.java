@@ -114,7 +114,11 @@ public final class FileLister {
     var cached = walkers.remove(new ListingCursor(request.directory(), request.after()));
     return origin
         .runChecked(() -> {
-          var result = readPage(request, cached == null ? newWalker(request) : cached.walker(), () -> requireCallerWaiting(request, now));
+          var result =
+              readPage(
+                  request,
+                  cached == null ? newWalker(request) : cached.walker(),
+                  () -> requireCallerWaiting(request, now));
           // If the required directory disappeared during the walk, its files must not appear
           // deleted.
           origin.requireAvailableDirectory(request.requiredDirectory());
@@ -180,7 +184,8 @@ public final class FileLister {
     return path;
   }
 
-  private WalkResult readPage(ListFiles request, DirectoryWalker initialWalker, Runnable checkDeadline)
+  private WalkResult readPage(
+      ListFiles request, DirectoryWalker initialWalker, Runnable checkDeadline)
       throws DriverException {
     var walker = initialWalker;
     int prefixLength = request.directory().isEmpty() ? 0 : request.directory().length() + 1;

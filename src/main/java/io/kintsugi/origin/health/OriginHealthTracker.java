@@ -30,6 +30,7 @@ public final class OriginHealthTracker {
   private final OriginCapabilities capabilities;
   private final HealthMonitor monitor;
   private final LatencyWindow latency = new LatencyWindow();
+  private final ReadStallDetector readStall = new ReadStallDetector();
   private final Runnable listener;
   private DeviceHealth deviceHealth = DeviceHealth.UNKNOWN;
   private boolean publishScheduled;
@@ -64,11 +65,35 @@ public final class OriginHealthTracker {
 
   /// Explains why the origin is not healthy, or returns null.
   public @Nullable String reason() {
-    return monitor.reason(capabilities.degradedReason());
+    return monitor.reason(degradedReason());
+  }
+
+  private @Nullable String degradedReason() {
+    var reason = capabilities.degradedReason();
+    return reason == null && areReadsStalled() ? "reads keep timing out" : reason;
+  }
+
+  /// Returns whether data reads keep timing out although probes succeed.
+  public boolean areReadsStalled() {
+    return readStall.isStalled(env.nanos());
+  }
+
+  /// Counts a timeout towards a stall, in addition to [#recordFailure].
+  public void recordReadTimeout() {
+    readStall.onReadTimedOut(env.nanos());
+  }
+
+  /// Ends a stall. Unlike [#recordSuccess], this suits reads whose duration says nothing.
+  public void recordDataRead() {
+    boolean wasStalled = areReadsStalled();
+    readStall.onReadSucceeded();
+    if (wasStalled) {
+      publishState();
+    }
   }
 
   public void publishState() {
-    monitor.updateReportedStatus(capabilities.degradedReason());
+    monitor.updateReportedStatus(degradedReason());
     notifyListener();
   }
 
@@ -106,6 +131,9 @@ public final class OriginHealthTracker {
   /// @param failure null if the probe succeeded
   public void recordProbe(@Nullable String failure, long nanos) {
     var reason = ioExecutor.stuckThreads() > 0 ? capabilities.degradedReason() : failure;
+    if (failure == null) {
+      readStall.onProbeSucceeded();
+    }
     var previous = monitor.health();
     boolean wasEjected = previous.status() == HealthStatus.UNHEALTHY && previous.ejections() > 0;
     boolean recovered = monitor.recordProbe(reason, nanos, breakers.openReason() != null);
@@ -156,6 +184,9 @@ public final class OriginHealthTracker {
     boolean wasClosed = breaker.isClosed();
     latency.add(nanos, breaker.recordLatency(nanos));
     monitor.recordSuccess();
+    if (operation == IoOperationType.READ) {
+      recordDataRead();
+    }
     if (wasClosed == breaker.isClosed()) {
       publishLater();
     } else {

@@ -1,6 +1,5 @@
 package io.kintsugi.origin.pack;
 
-import io.kintsugi.origin.shard.ShardFileCreator;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.driver.DriverException;
@@ -8,6 +7,7 @@ import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.ShardOrigin;
+import io.kintsugi.origin.shard.ShardFileCreator;
 import io.kintsugi.origin.verify.ShardVerifier;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
@@ -40,7 +40,9 @@ final class StandaloneRecordWriter {
 
   private boolean writeFile(ShardRecord record) throws DriverException {
     var bytes = record.bytes().view();
-    try (var file = ShardFileCreator.create(origin, record.name(), () -> origin.driver().createNew(record.name()))) {
+    try (var file =
+        ShardFileCreator.create(
+            origin, record.name(), () -> origin.driver().createNew(record.name()))) {
       file.write(bytes.slice(0, ShardHeader.BYTES));
       file.write(ByteBuffer.allocate(PackRecord.GAP_BYTES));
       file.write(bytes.position(ShardHeader.BYTES));

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -269,6 +270,16 @@ public final class ShardOrigin extends AbstractOrigin {
     }
   }
 
+  /// Fails with UNAVAILABLE if a scan would only wait for another timeout. Other callers may still
+  /// read, which shows when the origin has recovered.
+  ///
+  /// @param scanTaskId null if the caller is not a scan
+  public void requireScannable(@Nullable Long scanTaskId, VerifyDepth depth) {
+    if (scanTaskId != null && depth != VerifyDepth.QUICK && healthTracker.areReadsStalled()) {
+      throw unavailable("is skipped because its reads keep timing out");
+    }
+  }
+
   public void requireWritable(String incarnation) {
     requireWritable(incarnation, !capabilities.freeSpace().full());
   }
@@ -388,6 +399,9 @@ public final class ShardOrigin extends AbstractOrigin {
   public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.toFailure(id(), cause);
     var error = DriverErrorMapper.driverError(cause);
+    if (operation == IoOperationType.READ && failure.is(FailureCode.TIMEOUT)) {
+      healthTracker.recordReadTimeout();
+    }
     switch (error) {
       case DriverError.NoSpace _ -> capabilities.markFull();
       case DriverError.ReadOnly _ -> capabilities.markReadOnly();

@@ -88,7 +88,11 @@ public final class ShardWriter {
               origin.requireOwned(request.incarnation());
               return origin
                   .runChecked(
-                      () -> ShardFileCreator.create(origin, request.name(), () -> origin.driver().createNew(request.name(), request.sizeBytes())),
+                      () ->
+                          ShardFileCreator.create(
+                              origin,
+                              request.name(),
+                              () -> origin.driver().createNew(request.name(), request.sizeBytes())),
                       origin::closeAsync)
                   .recover(cause -> {
                     var failure = origin.recordCreateFailure(cause);

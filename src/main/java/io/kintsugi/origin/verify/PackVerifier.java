@@ -48,6 +48,7 @@ public final class PackVerifier {
     var records =
         request.records().stream().map(record -> toExpectedShard(request.pack(), record)).toList();
     origin.requireOwned(request.incarnation());
+    origin.requireScannable(request.scanTaskId(), request.depth());
     return new PackVerifier(origin, request, records).run(request.pack());
   }
 

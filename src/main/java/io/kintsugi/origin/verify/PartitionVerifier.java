@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.driver.DriverException;
@@ -111,11 +112,16 @@ public final class PartitionVerifier {
   }
 
   private Future<Void> verifyContents(List<ShardName> names) {
-    return sequentially(
-        names.size(),
-        index ->
-            ShardVerifier.verify(origin, names.get(index), request.depth(), readPermits)
-                .compose(this::emit));
+    return sequentially(names.size(), index -> verifyContent(names.get(index)).compose(this::emit));
+  }
+
+  private Future<ShardFinding> verifyContent(ShardName name) {
+    try {
+      origin.requireScannable(request.scanTaskId(), request.depth());
+    } catch (KintsugiException e) {
+      return Future.succeededFuture(ShardFindingMapper.unreachable(name.path(), e.text()));
+    }
+    return ShardVerifier.verify(origin, name, request.depth(), readPermits);
   }
 
   private Future<Void> verifySizes(List<ShardName> names) {

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardCheckStatus;
@@ -96,6 +97,7 @@ final class SequentialPackChecker {
         .apply(length)
         .compose(_ -> origin.run(() -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
         .onSuccess(read -> {
+          origin.healthTracker().recordDataRead();
           bufferOffset = offset;
           bufferedBytes = read;
           readBytes += read;
@@ -106,7 +108,8 @@ final class SequentialPackChecker {
           checkAndContinue(done);
         })
         .onFailure(cause -> {
-          if (DriverErrorMapper.driverError(cause) == null) {
+          var error = DriverErrorMapper.driverError(cause);
+          if (error == null || error instanceof DriverError.Timeout) {
             done.fail(cause);
           } else {
             // A bad sector must neither hide neighboring records nor make the origin unhealthy.

@@ -141,6 +141,7 @@ public final class ShardVerifier {
                 report,
                 report.header() == null ? recoveredHeader : report.header(),
                 readBytes))
+        .onSuccess(_ -> origin.healthTracker().recordDataRead())
         // After a timeout, a read may still be writing to the buffer.
         .onSuccess(_ -> origin.verifyBuffers.release(window))
         .onComplete(_ -> shard.release().run());
