@@ -504,6 +504,7 @@ final class KintsugiNode {
     }
     var access = config.originAccess();
     json.put("nodeFiles", toJson(config.protectedFiles()))
+        .put("codePaths", toJson(access.codePaths()))
         .put("credentialDirs", toJson(access.credentialDirs()))
         .put("allowedRoots", access.allowedRoots() == null ? null : toJson(access.allowedRoots()));
     var pool = config.pool();

@@ -130,6 +130,9 @@ public interface StorageDriver extends AutoCloseable {
   /// @param deniedModeBits the permissions that new files and directories never get
   default void restrict(RootCheck check, int deniedModeBits) {}
 
+  /// Sets how a driver reads a private key whenever it connects. Call before the first operation.
+  default void readKeysWith(SecretFileReader reader) {}
+
   /// Makes operations on names fail with [DriverError.Disconnected] unless the root that they
   /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at
   /// the next operation. Does not block.

@@ -94,6 +94,12 @@ public final class SshServer implements AutoCloseable {
     return port;
   }
 
+  /// Writes a node configuration that lets the API use this server's keys, and returns its path.
+  public String writeNodeConfig() throws IOException {
+    var toml = "[origin_access]\ncredential_dirs = [\"" + directory + "\"]\n";
+    return Files.writeString(file("kintsugi.toml"), toml).toString();
+  }
+
   /// Returns a generated file, such as a key or known_hosts.
   public Path file(String name) {
     return directory.resolve(name);

@@ -130,7 +130,7 @@ class FederatedReadIT {
       write(ssh.data().resolve("notes.txt"), "a newer, longer note");
       write(ssh.data().resolve("film.mkv"), big, MODIFIED_AT.plusSeconds(5));
       var data = temp.resolve("data");
-      try (var node = RunningNode.start(data, "--origins", "2");
+      try (var node = RunningNode.start(data, "--origins", "2", "--config", ssh.writeNodeConfig());
           var store = new NodeS3Client(node.s3Url())) {
         register(node, "disk", disk);
         register(node, "old", archive);

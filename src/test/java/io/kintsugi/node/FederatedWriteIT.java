@@ -126,7 +126,9 @@ class FederatedWriteIT {
   @DisplayName("B2, C3, F6: files are written, overwritten, copied and deleted on real origins")
   void writesAndDeletesFiles() throws Exception {
     try (var ssh = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
-        var node = RunningNode.start(temp.resolve("data"), "--origins", "2");
+        var node =
+            RunningNode.start(
+                temp.resolve("data"), "--origins", "2", "--config", ssh.writeNodeConfig());
         var store = new NodeS3Client(node.s3Url())) {
       registerSftp(node, ssh);
       createTree(node, ", {\"origin\": \"box\", \"priority\": 5}");

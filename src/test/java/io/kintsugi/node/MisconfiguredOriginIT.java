@@ -38,7 +38,9 @@ class MisconfiguredOriginIT {
   void start() throws Exception {
     ssh = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
     Files.createDirectory(ssh.data().resolve("kintsugi"));
-    node = RunningNode.start(temp.resolve("data"), "--origins", "6");
+    node =
+        RunningNode.start(
+            temp.resolve("data"), "--origins", "6", "--config", ssh.writeNodeConfig());
     traffic = new ClientTraffic(node, BUCKET, 60, 600_000, 20_000);
   }
 

@@ -31,7 +31,7 @@ class NetworkSharesIT {
         var samba = SambaServer.start(Files.createDirectories(temp.resolve("smb")))) {
       Files.createDirectory(ssh.data().resolve("kintsugi"));
       Files.createDirectory(samba.data().resolve("kintsugi"));
-      try (var node = RunningNode.start(data, "--origins", "2");
+      try (var node = RunningNode.start(data, "--origins", "2", "--config", ssh.writeNodeConfig());
           var store = new NodeS3Client(node.s3Url())) {
         add(node, sftpDefinition(ssh));
         add(node, smbDefinition(samba));

@@ -17,6 +17,7 @@ import io.kintsugi.driver.ExternalS3Server;
 import io.kintsugi.driver.SambaServer;
 import io.kintsugi.driver.SshServer;
 import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonArray;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -52,6 +53,7 @@ final class FileSyncFixture implements AutoCloseable {
     this.directory = directory;
     origins = new OriginFixture(vertx, Files.createDirectories(directory.resolve("origins")));
     syncClient = new FileSyncTestClient(origins);
+    origins.with("credentialDirs", JsonArray.of(directory.resolve("ssh").toString()));
     origins.origin("disk-1").start();
     for (var id : List.of("source", "local")) {
       origins.createFileOrigin(id);

@@ -33,6 +33,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests where origins may be, and which of the node's files they may use.
 @ExtendWith(VertxExtension.class)
@@ -197,6 +199,7 @@ class OriginLocationTest {
             Map.entry("password_file", directory + "/etc/tls.key"),
             Map.entry("password_file", "/proc/self/environ"),
             Map.entry("password_env", "KINTSUGI_CLUSTER_KEY"),
+            Map.entry("password_file", link("to-secrets", secrets) + "/nas"),
             Map.entry("key_file", directory + "/etc/tls.key"),
             Map.entry("known_hosts", "/dev/zero"))) {
       var settings =
@@ -233,5 +236,103 @@ class OriginLocationTest {
             new OriginCredentials(Map.of("password", "stored")));
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", change));
     assertFails(INVALID_REQUEST, "given again", () -> change("nas", Map.of("host", "evil")));
+  }
+
+  @Test
+  void privateKeyMustBeInACredentialDirectory() throws Exception {
+    fixture.origin("disk").start();
+    var key = Files.writeString(directory.resolve("id_ed25519"), "key");
+    var settings =
+        Map.of(
+            "host", "127.0.0.1", "port", "1", "user", "u", "path", "/", "key_file", key.toString());
+    assertFails(
+        INVALID_REQUEST,
+        "key_file must be in one of",
+        () -> create(OriginDefinition.of("box", OriginKind.SFTP, settings)));
+  }
+
+  /// Enables the origin, which reads its credentials, and returns why it is not usable.
+  private String reopen(String id) throws Exception {
+    try {
+      for (boolean enabled : List.of(false, true)) {
+        var change =
+            new OriginChange(
+                null, null, null, enabled, null, null, null, null, null, null, null, null);
+        fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
+      }
+      return String.valueOf(check(id).reason());
+    } catch (KintsugiException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"password_file", "key_file"})
+  void credentialFileIsCheckedWheneverItIsRead(String setting) throws Exception {
+    var secrets = Files.createDirectory(directory.resolve("secrets"));
+    Files.writeString(Files.createDirectory(secrets.resolve("..2026")).resolve("a"), "secret");
+    link("secrets/..data", Path.of("..2026"));
+    var file = link("secrets/a", Path.of("..data/a"));
+    var elsewhere = Files.writeString(data.resolve("box.pw"), "secret");
+    var password = Files.writeString(data.resolve("postgres/password"), "secret");
+    var box = JsonObject.of("host", "127.0.0.1", "user", "u", setting, file.toString());
+    fixture
+        .with("credentialDirs", JsonArray.of(secrets.toString()))
+        .origin("disk")
+        .origin("box", "kind", "sftp", "path", "/", "settings", box, "enabled", false)
+        .start();
+    // The API now sends the credential to a server that the configuration does not name.
+    change("box", Map.of("port", "1"));
+    var accepted = reopen("box");
+    assertThat(accepted).containsAnyOf("Connection refused", "contains no private key");
+
+    link("secrets/a", elsewhere);
+    assertThat(reopen("box")).contains("must be in one of origin_access.credential_dirs");
+    Files.delete(file);
+    Files.createLink(file, directory.resolve("cluster.key"));
+    assertThat(reopen("box")).contains("node's own files");
+
+    // Without the directory, the origin is like one that an earlier release has stored.
+    fixture.with("credentialDirs", new JsonArray()).reload();
+    link("secrets/a", elsewhere);
+    assertThat(reopen("box")).isEqualTo(accepted);
+    for (var own : List.of(directory.resolve("cluster.key"), password)) {
+      link("secrets/a", own);
+      assertThat(reopen("box")).contains("node's own files");
+    }
+  }
+
+  @Test
+  void linkedPartsOfTheDataDirectoryAreRefused() throws Exception {
+    Files.createDirectories(directory.resolve("ssd/pg/data"));
+    var wal = Files.createDirectories(directory.resolve("nvme/wal"));
+    link("data/postgres", directory.resolve("ssd/pg"));
+    link("ssd/pg/data/pg_wal", wal);
+    link("data/cache", Files.createDirectory(directory.resolve("fast")));
+    fixture.origin("disk").origin("ssd", "role", "files").start();
+    assertThat(check("ssd").reason()).contains("data directory");
+    assertRefused("data directory", directory.resolve("nvme"), directory.resolve("fast/below"));
+    create("beside", OriginRole.FILES, Files.createDirectory(directory.resolve("nvme/photos")));
+  }
+
+  @Test
+  void installedCodeIsRefused() throws Exception {
+    var bin = Files.createDirectories(directory.resolve("opt/bin"));
+    fixture.with("codePaths", JsonArray.of(bin.toString())).origin("disk").start();
+    assertRefused("installation", bin, bin.resolve("below"), directory.resolve("opt"));
+    create("beside", OriginRole.FILES, Files.createDirectory(directory.resolve("opt/photos")));
+  }
+
+  @Test
+  void directoryAboveTheShardsOfAnotherNodeIsRefused() throws Exception {
+    var shards = Files.createDirectories(directory.resolve("peer/origins/disk-1"));
+    Files.createFile(shards.resolve(OriginMarker.FILE_NAME));
+    fixture.origin("disk").start();
+    for (var name : List.of("peer", "peer/origins")) {
+      assertFails(
+          CONFLICT,
+          "contains the shard origin",
+          () -> create("new", OriginRole.FILES, directory.resolve(name)));
+    }
   }
 }

@@ -24,7 +24,8 @@ final class OriginFieldsHelp implements IModelTransformer {
 
       Pass a credential with --credential-file NAME=FILE, or let the node read it
       with the field NAME_file (a file in origin_access.credential_dirs) or NAME_env
-      (a variable that starts with KINTSUGI_ORIGIN_).
+      (a variable that starts with KINTSUGI_ORIGIN_). A key_file must also be in
+      origin_access.credential_dirs.
       """;
 
   @Override

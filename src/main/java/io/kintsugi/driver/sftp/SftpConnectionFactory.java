@@ -3,8 +3,10 @@ package io.kintsugi.driver.sftp;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.Deadline;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,6 +66,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
   private final SshClient client;
 
   private final SftpClientFactory sftpClientFactory;
+  private volatile SecretFileReader keyReader = SecretFileReader::readAny;
 
   SftpConnectionFactory(SftpSettings settings) {
     this.settings = settings;
@@ -168,6 +171,10 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     }
   }
 
+  void readKeysWith(SecretFileReader reader) {
+    keyReader = reader;
+  }
+
   private List<KeyPair> loadKeys() throws DriverException {
     var file = settings.keyFile();
     if (file == null) {
@@ -178,7 +185,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
         passphrase == null
             ? FilePasswordProvider.EMPTY
             : FilePasswordProvider.of(passphrase.reveal());
-    try (var content = Files.newInputStream(file)) {
+    try (var content = new ByteArrayInputStream(keyReader.read(file))) {
       var keys = new ArrayList<KeyPair>();
       var loaded =
           SecurityUtils.loadKeyPairIdentities(
@@ -193,7 +200,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
       // The cause is dropped deliberately: its message may contain key material.
       throw new DriverException(
           new DriverError.Misconfigured(
-              "", "cannot read a private key from " + file + ": " + e.getClass().getSimpleName()));
+              "", "cannot read a private key from " + file + ": " + SecretFileReader.describe(e)));
     }
     throw new DriverException(new DriverError.Misconfigured("", file + " contains no private key"));
   }

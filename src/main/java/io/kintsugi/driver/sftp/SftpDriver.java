@@ -3,6 +3,7 @@ package io.kintsugi.driver.sftp;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.driver.support.AtomicFileWriter;
@@ -45,6 +46,11 @@ public final class SftpDriver implements StorageDriver {
     this.settings = settings;
     connectionFactory = new SftpConnectionFactory(settings);
     pool = new ConnectionPool<>(settings.pool(), connectionFactory);
+  }
+
+  @Override
+  public void readKeysWith(SecretFileReader reader) {
+    connectionFactory.readKeysWith(reader);
   }
 
   private interface Operation<T> {

@@ -7,23 +7,30 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.local.CheckedSecretFile;
 import io.kintsugi.origin.config.OriginLocationGuard.Backend;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Prevents an API caller from having the node send its secrets to a server of the caller's choice.
 ///
-/// Credentials are sent to the server, so they may come only from files and variables that the
-/// operator has set aside for that. The other files that settings name stay on the node.
+/// Credentials are sent to the server and a private key logs in to it, so they may come only from
+/// files and variables that the operator has set aside for that. A file is checked when it is named
+/// and whenever it is read. The other files that settings name stay on the node.
 public final class CredentialReferenceCheck {
   private static final String VARIABLE_PREFIX = "KINTSUGI_ORIGIN_";
   private static final String PRIVATE_KEY = "key_file";
   private static final Set<String> LOCAL_FILES = Set.of(PRIVATE_KEY, "known_hosts", "ca_file");
+  private static final String OUTSIDE = "must be in one of origin_access.credential_dirs";
+  private static final String NOT_REGULAR = "must be a regular file";
 
   private final OriginAccessConfig config;
   private final List<MountTable.Entry> mounts;
@@ -93,28 +100,63 @@ public final class CredentialReferenceCheck {
     if (!isCredentialFile(name) && !LOCAL_FILES.contains(name)) {
       return;
     }
-    DiskLocation file;
+    Path spelled;
     try {
-      file = DiskLocation.resolve(Path.of(value), mounts);
+      spelled = Path.of(value);
     } catch (InvalidPathException e) {
       throw invalid(definition, name, "is not a valid path").withCause(e);
     }
-    if (isCredentialFile(name)
-        && config.credentialDirs().stream()
-            .noneMatch(directory -> file.path().startsWith(RealPaths.resolve(directory)))) {
-      throw invalid(
-          definition,
-          name,
-          "must be in one of origin_access.credential_dirs; send the credential itself instead");
+    var file = DiskLocation.resolve(spelled, mounts);
+    if (isSecret(name)) {
+      var problem = isInCredentialDir(spelled) ? findProblem(spelled, file) : OUTSIDE;
+      if (problem != null) {
+        throw invalid(definition, name, problem);
+      }
     }
     if (file.isPseudo() || (Files.exists(file.path()) && !Files.isRegularFile(file.path()))) {
-      throw invalid(definition, name, "must be a regular file");
+      throw invalid(definition, name, NOT_REGULAR);
     }
-    if (isSecret(name)
-        && config.nodeFiles().stream()
-            .anyMatch(own -> DiskLocation.resolve(own, mounts).contains(file))) {
-      throw invalid(definition, name, "must not be one of the node's own files");
+  }
+
+  /// Reads a credential or key of an origin from the API, judging the file that it opens. Blocks.
+  byte[] read(Path spelled) throws IOException {
+    var file = DiskLocation.resolve(spelled, mounts);
+    var problem = findProblem(spelled, file);
+    if (problem != null) {
+      throw new FileSystemException(spelled.toString(), null, "it " + problem);
     }
+    return CheckedSecretFile.read(file.path(), file.key());
+  }
+
+  /// The API accepts only names in the credential directories. Any other name was stored before the
+  /// directories were set, and may lead to any file but the node's own.
+  private @Nullable String findProblem(Path spelled, DiskLocation file) {
+    if (isInCredentialDir(spelled) && !isInCredentialDir(file.path())) {
+      return OUTSIDE;
+    }
+    if (file.isPseudo()) {
+      return NOT_REGULAR;
+    }
+    return Stream.concat(config.nodeFiles().stream(), config.dataParts().stream())
+            .anyMatch(own -> DiskLocation.resolve(own, mounts).contains(file))
+        ? "must not be one of the node's own files"
+        : null;
+  }
+
+  private boolean isInCredentialDir(Path file) {
+    return config.credentialDirs().stream()
+        .anyMatch(directory ->
+            file.startsWith(directory) || file.startsWith(RealPaths.resolve(directory)));
+  }
+
+  /// Returns whether the configuration file itself has the node use this file for this server.
+  static boolean isConfigured(
+      OriginDefinition definition, Path file, List<OriginDefinition> configured) {
+    return configured.stream()
+        .anyMatch(other ->
+            other.id().equals(definition.id())
+                && isSameServer(other, definition)
+                && secretFiles(other).contains(file.toAbsolutePath()));
   }
 
   private static boolean isSecret(String setting) {

@@ -64,15 +64,16 @@ record DiskLocation(
   /// Follows the links in a path, which need not exist. Blocks.
   static DiskLocation resolve(Path spelled, List<MountTable.Entry> mounts) {
     var path = RealPaths.resolve(spelled);
+    var ownKey = readKey(path);
     var keys = new HashSet<Object>();
     for (var ancestor = path; ancestor != null; ancestor = ancestor.getParent()) {
-      var key = readKey(ancestor);
+      var key = ancestor.equals(path) ? ownKey : readKey(ancestor);
       if (key != null) {
         keys.add(key);
       }
     }
     var location = asWritten(path, mounts);
-    return new DiskLocation(path, location.type, location.subtrees, readKey(path), keys);
+    return new DiskLocation(path, location.type, location.subtrees, ownKey, keys);
   }
 
   /// Assumes that an absolute path contains no links, and does not touch it.

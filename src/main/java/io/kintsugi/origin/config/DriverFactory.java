@@ -6,9 +6,11 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.StorageDriver;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -21,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 /// Validates origin definitions, resolves their credentials and opens the matching [StorageDriver].
 public final class DriverFactory {
   private static final Pattern ID_PATTERN = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
-  private static final int MAX_CREDENTIAL_BYTES = 64 << 10;
   private static final double MAX_WEIGHT = 1_000_000;
 
   /// Opens drivers of one kind. May block briefly.
@@ -68,7 +69,8 @@ public final class DriverFactory {
 
   /// Opens a driver, blocking while credential files are read. Fails with INVALID_REQUEST if the
   /// definition is unusable.
-  public StorageDriver open(OriginDefinition definition, OriginCredentials credentials) {
+  public StorageDriver open(
+      OriginDefinition definition, OriginCredentials credentials, SecretFileReader files) {
     var kind = definition.kind();
     var provider = providers.get(kind);
     if (provider == null) {
@@ -77,7 +79,7 @@ public final class DriverFactory {
     }
     var values = new HashMap<>(credentials.values());
     for (var name : kind.credentialNames()) {
-      readCredential(definition, name).ifPresent(value -> values.putIfAbsent(name, value));
+      readCredential(definition, name, files).ifPresent(value -> values.putIfAbsent(name, value));
     }
     if (kind == OriginKind.S3 && values.isEmpty()) {
       AWS_CREDENTIAL_VARIABLES.forEach((name, variable) -> {
@@ -88,13 +90,16 @@ public final class DriverFactory {
       });
     }
     try {
-      return provider.open(definition, new OriginCredentials(values));
+      var driver = provider.open(definition, new OriginCredentials(values));
+      driver.readKeysWith(files);
+      return driver;
     } catch (IllegalArgumentException e) {
       throw invalidDefinition(definition, String.valueOf(e.getMessage()));
     }
   }
 
-  private Optional<String> readCredential(OriginDefinition definition, String name) {
+  private Optional<String> readCredential(
+      OriginDefinition definition, String name, SecretFileReader files) {
     var settings = definition.settings();
     var variable = settings.get(name + "_env");
     if (variable != null) {
@@ -109,15 +114,12 @@ public final class DriverFactory {
       return Optional.empty();
     }
     try {
-      var path = Path.of(file);
-      if (Files.size(path) > MAX_CREDENTIAL_BYTES) {
-        throw invalidDefinition(definition, "credential file " + file + " is larger than 64 KiB");
-      }
-      return Optional.of(Files.readString(path).strip());
+      var bytes = ByteBuffer.wrap(files.read(Path.of(file)));
+      return Optional.of(StandardCharsets.UTF_8.newDecoder().decode(bytes).toString().strip());
     } catch (IOException | InvalidPathException e) {
       throw invalidDefinition(
               definition,
-              "credential file " + file + " cannot be read: " + e.getClass().getSimpleName())
+              "credential file " + file + " cannot be read: " + SecretFileReader.describe(e))
           .withCause(e);
     }
   }

@@ -12,11 +12,32 @@ import org.jspecify.annotations.Nullable;
 /// @param nodeFiles the node's keys, certificates, credentials and configuration
 /// @param allowedRoots where origins may be added at run time; null for anywhere
 /// @param credentialDirs where the credential files of origins added at run time may be
+/// @param codePaths the launcher's directory, the class path and the JDK
 record OriginAccessConfig(
     @Nullable Path dataDir,
     List<Path> nodeFiles,
     @Nullable List<Path> allowedRoots,
-    List<Path> credentialDirs) {
+    List<Path> credentialDirs,
+    List<Path> codePaths) {
+  /// What the node keeps in its data directory, apart from origins. Other entries are the
+  /// operator's.
+  private static final List<String> DATA_PARTS =
+      List.of(
+          "analytics",
+          "cache",
+          "certs",
+          "cluster.key",
+          "founder",
+          "initial-credentials.json",
+          "postgres",
+          "postgres/data",
+          "postgres/data/base",
+          "postgres/data/pg_wal",
+          "postgres/password",
+          "postgres.uri",
+          "spool",
+          "tls");
+
   static OriginAccessConfig parse(JsonObject config) {
     var dataDir = config.getString("dataDir");
     var nodeFiles = new ArrayList<>(paths(config.getJsonArray("nodeFiles")));
@@ -26,7 +47,13 @@ record OriginAccessConfig(
         dataDir == null ? null : Path.of(dataDir),
         nodeFiles,
         allowedRoots == null ? null : paths(allowedRoots),
-        paths(config.getJsonArray("credentialDirs")));
+        paths(config.getJsonArray("credentialDirs")),
+        paths(config.getJsonArray("codePaths")));
+  }
+
+  /// Returns the node's own parts of the data directory. Each may be a link to another disk.
+  List<Path> dataParts() {
+    return dataDir == null ? List.of() : DATA_PARTS.stream().map(dataDir::resolve).toList();
   }
 
   private static List<Path> paths(@Nullable JsonArray texts) {

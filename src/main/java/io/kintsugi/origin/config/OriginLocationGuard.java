@@ -7,11 +7,14 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.OriginMarker;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +41,9 @@ import org.slf4j.LoggerFactory;
 public final class OriginLocationGuard {
   private static final Logger LOG = LoggerFactory.getLogger(OriginLocationGuard.class);
   private static final int OTHERS_MODE_BITS = 0007;
+
+  /// Per directory, so that adding a large tree on a network mount stays quick.
+  private static final int MAX_SEARCHED_ENTRIES = 32;
 
   /// How long a check waits for the path of another origin, which may be on a hung mount.
   private static final long LOOKUP_TIMEOUT_MILLIS = 1_000;
@@ -109,6 +116,15 @@ public final class OriginLocationGuard {
     }
   }
 
+  /// Returns a reader that applies the current limits to every file that the API has named.
+  public SecretFileReader secretFileReader(
+      OriginDefinition definition, Supplier<KnownOrigins> origins) {
+    return file ->
+        CredentialReferenceCheck.isConfigured(definition, file, origins.get().configured())
+            ? SecretFileReader.readAny(file)
+            : new CredentialReferenceCheck(config, MountTable.entries()).read(file);
+  }
+
   private static StorageDriver.RootCheck tolerateExistingShards(
       String id, StorageDriver.RootCheck check) {
     var accepted = new AtomicReference<Path>();
@@ -151,6 +167,16 @@ public final class OriginLocationGuard {
         && location.overlaps(DiskLocation.resolve(dataDir, mounts))) {
       return "it overlaps the node's data directory";
     }
+    for (var part : limits.dataParts()) {
+      if (Files.isSymbolicLink(part) && location.overlaps(lookUp(part, mounts))) {
+        return "it overlaps the target of " + part + ", a part of the node's data directory";
+      }
+    }
+    for (var code : limits.codePaths()) {
+      if ((isNew || holdsFiles) && location.overlaps(DiskLocation.resolve(code, mounts))) {
+        return "it overlaps " + code + ", a part of the node's installation";
+      }
+    }
     for (var file : limits.nodeFiles()) {
       if (exposes(location, file, path -> DiskLocation.resolve(path, mounts))) {
         return "it overlaps " + file + ", which holds secrets or settings of the node";
@@ -178,6 +204,10 @@ public final class OriginLocationGuard {
         return "it lies within the shard origin at " + above;
       }
     }
+    var below = isNew && holdsFiles ? findMarkerBelow(location.path()) : null;
+    if (below != null) {
+      return "it contains the shard origin at " + below;
+    }
     var allowedRoots = limits.allowedRoots();
     boolean allowed =
         allowedRoots == null
@@ -190,6 +220,26 @@ public final class OriginLocationGuard {
 
   private static boolean hasMarker(Path directory) {
     return Files.exists(directory.resolve(OriginMarker.FILE_NAME));
+  }
+
+  /// Searches two levels, which finds the default origins in the data directory of another node.
+  private static @Nullable Path findMarkerBelow(Path directory) {
+    return subdirectories(directory).stream()
+        .flatMap(child -> Stream.concat(Stream.of(child), subdirectories(child).stream()))
+        .filter(OriginLocationGuard::hasMarker)
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static List<Path> subdirectories(Path directory) {
+    try (var entries = Files.list(directory)) {
+      return entries
+          .limit(MAX_SEARCHED_ENTRIES)
+          .filter(entry -> Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
+          .toList();
+    } catch (IOException | UncheckedIOException _) {
+      return List.of();
+    }
   }
 
   private static boolean isDefaultLocation(DiskLocation location, Path dataDir) {

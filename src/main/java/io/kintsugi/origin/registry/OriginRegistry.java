@@ -186,7 +186,9 @@ public final class OriginRegistry {
         .executeBlocking(
             () -> {
               OriginLocationGuard.requireNoRemoteShards(definition, origins.get());
-              var driver = driverFactory.open(definition, credentials);
+              var driver =
+                  driverFactory.open(
+                      definition, credentials, guard.secretFileReader(definition, origins));
               guard.restrict(driver, definition, origins);
               return Optional.of(driver);
             },

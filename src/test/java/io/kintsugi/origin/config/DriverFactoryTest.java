@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.SecretFileReader;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
@@ -30,8 +31,11 @@ class DriverFactoryTest {
                   received.putAll(credentials.values());
                   throw new IllegalArgumentException("seen");
                 });
-    assertThatThrownBy(
-            () -> driverFactory.open(OriginDefinition.of("backup", OriginKind.S3, settings), given))
+    assertThatThrownBy(() ->
+            driverFactory.open(
+                OriginDefinition.of("backup", OriginKind.S3, settings),
+                given,
+                SecretFileReader::readAny))
         .isInstanceOf(KintsugiException.class)
         .hasMessageContaining("seen");
     return received;

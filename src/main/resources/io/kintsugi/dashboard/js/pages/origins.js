@@ -8,7 +8,7 @@ const SETTINGS = {
   local: [['path', 'Directory on the node', '/mnt/disk9', true]],
   nfs: [['path', 'Directory on the mounted export', '/mnt/nas/kintsugi', true]],
   smb: [['host', 'Host', 'nas.local', true], ['share', 'Share', 'backup', true], ['path', 'Directory'], ['user', 'User'], ['password', 'Password']],
-  sftp: [['host', 'Host', 'backup.example.com', true], ['path', 'Directory', '/srv/kintsugi', true], ['user', 'User', '', true], ['password', 'Password'], ['key_file', 'Private key file on the node'], ['known_hosts', 'known_hosts file on the node']],
+  sftp: [['host', 'Host', 'backup.example.com', true], ['path', 'Directory', '/srv/kintsugi', true], ['user', 'User', '', true], ['password', 'Password'], ['key_file', 'Private key file on the node, in origin_access.credential_dirs'], ['known_hosts', 'known_hosts file on the node']],
   s3: [['bucket', 'Bucket', '', true], ['region', 'Region', 'us-east-1'], ['endpoint', 'Endpoint', 'https://s3.example.com'], ['prefix', 'Prefix'], ['access_key', 'Access key'], ['secret_key', 'Secret key']],
 };
 const CREDENTIALS = ['password', 'access_key', 'secret_key'];
