@@ -31,8 +31,8 @@ import io.vertx.core.Promise;
 import io.vertx.core.VertxException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.RoutingContext;
@@ -453,8 +453,10 @@ final class RestRequestPipeline {
         sendBody(context, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
       }
       case RestResponse.RawJson(_, var body) -> sendBody(context, JSON, body.toBuffer());
-      case RestResponse.EncodedJson(_, var body) -> end(response, JSON, body);
+      case RestResponse.EncodedJson(_, var body) -> end(context.request(), JSON, body);
       case RestResponse.Text(_, var type, var text) -> sendBody(context, type, Buffer.buffer(text));
+      case RestResponse.File(_, var type, _) when isHead(context.request()) ->
+          end(context.request(), type, null);
       case RestResponse.File(_, var type, var path) ->
           response
               .putHeader(HttpHeaders.CONTENT_TYPE, type)
@@ -492,8 +494,8 @@ final class RestRequestPipeline {
   /// reservations until then.
   private void sendBody(RoutingContext context, String type, @Nullable Buffer body) {
     var response = context.response();
-    if (body == null || body.length() <= SMALL_RESPONSE_BYTES) {
-      end(response, type, body);
+    if (body == null || body.length() <= SMALL_RESPONSE_BYTES || isHead(context.request())) {
+      end(context.request(), type, body);
       return;
     }
     UploadLimiter.SHARED
@@ -539,27 +541,36 @@ final class RestRequestPipeline {
     if (response.ended() || response.closed()) {
       return;
     }
-    end(response, error, error.toJson(env.clock().instant()));
+    end(context.request(), error, error.toJson(env.clock().instant()));
   }
 
   void onInvalidRequest(HttpServerRequest request) {
     var error =
         ErrorResponse.of(BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "Malformed HTTP request")
             .withHeader("Connection", "close");
-    var response = request.response();
-    end(response, error, error.toJson(env.clock().instant()));
+    end(request, error, error.toJson(env.clock().instant()));
     request.connection().close();
   }
 
-  private static void end(HttpServerResponse response, ErrorResponse error, JsonObject body) {
+  private static void end(HttpServerRequest request, ErrorResponse error, JsonObject body) {
+    var response = request.response();
     response.setStatusCode(error.status());
     error.headers().forEach(response::putHeader);
-    end(response, JSON, Buffer.buffer(TokenRedactor.redact(body.encode())));
+    end(request, JSON, Buffer.buffer(TokenRedactor.redact(body.encode())));
   }
 
-  private static void end(HttpServerResponse response, String type, @Nullable Buffer body) {
+  private static boolean isHead(HttpServerRequest request) {
+    return request.method().equals(HttpMethod.HEAD);
+  }
+
+  /// Omits the body for HEAD, which Vert.x does only over HTTP/1.
+  private static void end(HttpServerRequest request, String type, @Nullable Buffer body) {
+    var response = request.response();
     response.putHeader(HttpHeaders.CONTENT_TYPE, type).putHeader("Cache-Control", "no-store");
-    var ended = body == null ? response.end() : response.end(body);
+    if (body != null && isHead(request)) {
+      response.putHeader(HttpHeaders.CONTENT_LENGTH, Integer.toString(body.length()));
+    }
+    var ended = body == null || isHead(request) ? response.end() : response.end(body);
     ended.onFailure(cause -> LOG.debug("Client disconnected", cause));
   }
 }

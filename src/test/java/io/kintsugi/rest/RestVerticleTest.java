@@ -10,6 +10,9 @@ import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpVersion;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
@@ -18,6 +21,8 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the REST server's ports, access control and OpenAPI conformance (F4, F13).
 class RestVerticleTest extends RestFixture {
@@ -95,6 +100,37 @@ class RestVerticleTest extends RestFixture {
   @Test
   void rejectsMalformedHttp() {
     assertThat(client.raw("HELLO\r\n\r\n")).contains(" 400 ", "\"code\":\"INVALID_REQUEST\"");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/livez, 200",
+    "/metrics, 200",
+    "/docs, 200",
+    "/docs/swagger-ui.css, 200",
+    "/openapi.json, 200",
+    "/, 200",
+    "/ui/missing.js, 404",
+    "/eventbus/info, 404",
+    "/missing, 404"
+  })
+  void headResponseOverHttp2HasNoData(String path, int status) {
+    var http2 =
+        vertx.createHttpClient(
+            new HttpClientOptions()
+                .setProtocolVersion(HttpVersion.HTTP_2)
+                .setHttp2ClearTextUpgrade(false));
+    var statusAndLength =
+        http2
+            .request(HttpMethod.HEAD, port, "127.0.0.1", path)
+            .compose(request ->
+                request
+                    .send()
+                    .compose(response ->
+                        response.body().map(body -> List.of(response.statusCode(), body.length()))))
+            .eventually(http2::close)
+            .await();
+    assertThat(statusAndLength).containsExactly(status, 0);
   }
 
   @Test
