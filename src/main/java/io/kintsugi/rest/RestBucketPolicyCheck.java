@@ -23,6 +23,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.resource.ContentRequests;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.auth.HttpConditionValues;
@@ -94,21 +95,26 @@ final class RestBucketPolicyCheck {
           case "DELETE" -> S3Action.DELETE_OBJECT;
           default -> S3Action.PUT_OBJECT;
         };
-    var access =
-        new AccessRequest(
-            requireNonNull(request.principal()),
-            action,
-            request.bucket(),
-            lists ? null : request.query(query -> query.requiredText("key")),
-            conditionValues(request, lists));
+    boolean probes =
+        !operation.method().equals("GET") && ContentRequests.condition(request).revealsObject();
+    var actions = probes ? List.of(action, S3Action.GET_OBJECT) : List.of(action);
+    var principal = requireNonNull(request.principal());
+    String key = lists ? null : request.query(query -> query.requiredText("key"));
+    var values = conditionValues(request, lists);
+    var accesses =
+        actions.stream()
+            .map(each -> new AccessRequest(principal, each, request.bucket(), key, values))
+            .toList();
     var bucketRules = BucketAccessRules.of(null, policy, null, null);
     var rules = operation.path().startsWith(TREE_ROUTES) ? bucketRules.forTree() : bucketRules;
-    if (!rules.decide(access, null).isAllowed()) {
-      throw denied(access);
+    for (var access : accesses) {
+      if (!rules.decide(access, null).isAllowed()) {
+        throw denied(access);
+      }
     }
     request.setLinkTargetCheck((entry, cached) -> {
-      if (rules.deniesLinkTarget(access, entry, cached)) {
-        throw denied(access);
+      if (rules.deniesLinkTarget(accesses.getFirst(), entry, cached)) {
+        throw denied(accesses.getFirst());
       }
     });
   }

@@ -214,10 +214,16 @@ class BucketAuthorizationIT {
         statement("Allow", BOB, "DeleteObject", "/*", "{}"));
     assertThat(put(bob, "public/a", r -> r.ifMatch("guess"))).isEqualTo("PreconditionFailed");
     assertThat(put(bob, "secret/a", r -> r.ifMatch("guess"))).isEqualTo(DENIED);
-    var guess = ObjectIdentifier.builder().key("secret/a").eTag("guess").build();
-    assertThat(bob.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(guess))).errors())
+    assertThat(put(bob, "secret/a", r -> r.ifNoneMatch("guess"))).isEqualTo(DENIED);
+    assertThat(put(bob, "secret/a", r -> r.ifNoneMatch("*"))).isEqualTo("PreconditionFailed");
+    assertThat(
+            outcome(() -> bob.deleteObject(r -> r.bucket(bucket).key("secret/a").ifMatchSize(1L))))
+        .isEqualTo(DENIED);
+    var etag = ObjectIdentifier.builder().key("secret/a").eTag("guess").build();
+    var size = ObjectIdentifier.builder().key("secret/a").size(1L).build();
+    assertThat(bob.deleteObjects(r -> r.bucket(bucket).delete(d -> d.objects(etag, size))).errors())
         .extracting(S3Error::code)
-        .containsExactly(DENIED);
+        .containsExactly(DENIED, DENIED);
   }
 
   @Test
@@ -603,6 +609,19 @@ class BucketAuthorizationIT {
     assertThat(rest.call("GET", base + listing + "?prefix=public/", null, token).status())
         .isEqualTo(200);
     assertThat(rest.get(base + "/content?key=secret/a").response().body()).isEqualTo("content");
+
+    setPolicy(statement("Deny", BOB, "GetObject", "/secret/*", "{}"));
+    for (var method : List.of("PUT", "DELETE")) {
+      var body = method.equals("PUT") ? "x" : null;
+      var secret = base + "/content?key=secret/a";
+      for (var header : List.of("If-Match", "If-None-Match")) {
+        assertThat(rest.call(method, secret, body, token[0], token[1], header, "\"0\"").status())
+            .isEqualTo(403);
+      }
+    }
+    var create = new String[] {token[0], token[1], "If-None-Match", "*"};
+    assertThat(rest.call("PUT", base + "/content?key=secret/a", "x", create).status())
+        .isEqualTo(412);
   }
 
   @ParameterizedTest

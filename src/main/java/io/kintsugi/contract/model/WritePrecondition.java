@@ -23,6 +23,15 @@ public record WritePrecondition(
     this(ifMatch, ifNoneMatch, null, null);
   }
 
+  /// Returns whether the outcome tells the caller more about the object than that it exists. Such a
+  /// condition needs the right to read the object.
+  public boolean revealsObject() {
+    return (ifMatch != null && !ifMatch.equals("*"))
+        || (ifNoneMatch != null && !ifNoneMatch.equals("*"))
+        || sizeBytes != null
+        || modified != null;
+  }
+
   /// Evaluates the size and time conditions against an existing object.
   public boolean matchesSizeAndTime(long actualSizeBytes, Instant actualModified) {
     return (sizeBytes == null || sizeBytes == actualSizeBytes)

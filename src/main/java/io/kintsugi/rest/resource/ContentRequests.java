@@ -14,7 +14,7 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Request handling that the content endpoints of buckets and trees share.
-final class ContentRequests {
+public final class ContentRequests {
   private static final List<String> DIGEST_HEADERS =
       List.of("Content-MD5", "Content-Digest", "Repr-Digest");
 
@@ -71,7 +71,7 @@ final class ContentRequests {
     return Long.parseLong(header);
   }
 
-  static WritePrecondition condition(RestRequest httpRequest) {
+  public static WritePrecondition condition(RestRequest httpRequest) {
     return new WritePrecondition(
         unquote(httpRequest.header("If-Match")), unquote(httpRequest.header("If-None-Match")));
   }

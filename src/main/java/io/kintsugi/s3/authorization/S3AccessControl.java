@@ -16,6 +16,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.VersionAttributes;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -26,6 +27,8 @@ import io.kintsugi.s3.authorization.RequestAccess.Check;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.s3.bucket.BucketDocuments;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.DeletePreconditions;
+import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
@@ -74,7 +77,7 @@ public final class S3AccessControl {
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
           rejectAnonymousOverrides(context, operation);
-          requireReadForEtagCondition(context, operation, access, target);
+          requireReadForCondition(context, operation, access, target);
           return required.size() > 1
               ? authorizeSource(context, access, required.getLast())
               : Future.succeededFuture();
@@ -256,17 +259,19 @@ public final class S3AccessControl {
     return actions;
   }
 
-  /// A write that is conditional on an ETag tells its caller something about the content.
-  private static void requireReadForEtagCondition(
+  /// A write that is conditional on an ETag, a size or a time tells its caller something about the
+  /// content.
+  private static void requireReadForCondition(
       S3RequestContext context, S3Operation operation, RequestAccess access, Check write) {
-    var etag = context.head().header("if-match");
-    var object = write.access();
-    boolean conditional =
-        operation instanceof S3Operation.PutObject
-            || operation instanceof S3Operation.CopyObject
-            || operation instanceof S3Operation.CompleteUpload
-            || operation instanceof S3Operation.DeleteObject;
-    if (conditional && etag != null && !etag.equals("*")) {
+    var condition =
+        switch (operation) {
+          case S3Operation.PutObject _, S3Operation.CopyObject _, S3Operation.CompleteUpload _ ->
+              ReadPreconditions.parseWriteCondition(context.head());
+          case S3Operation.DeleteObject _ -> DeletePreconditions.parse(context.head());
+          default -> WritePrecondition.NONE;
+        };
+    if (condition.revealsObject()) {
+      var object = write.access();
       var action = S3Action.GET_OBJECT.forVersion(object.versionId());
       var read =
           new Check(

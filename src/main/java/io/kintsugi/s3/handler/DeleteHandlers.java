@@ -162,11 +162,9 @@ public final class DeleteHandlers {
       context.exchange().requireConnected();
       var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
       var read = S3Action.GET_OBJECT.forVersion(key.versionId());
-      var etag = key.condition().ifMatch();
       boolean permitted =
           access.allows(action, bucket, key.key(), key.versionId())
-              && (etag == null
-                  || etag.equals("*")
+              && (!key.condition().revealsObject()
                   || access.allows(read, bucket, key.key(), key.versionId()));
       if (permitted) {
         allowed.add(withBypass(context, bucket, key));
