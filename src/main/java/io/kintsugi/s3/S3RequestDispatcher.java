@@ -39,6 +39,7 @@ import io.kintsugi.s3.http.S3ErrorLog;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.http.S3RequestMetrics;
+import io.kintsugi.s3.http.UnauthorizedBody;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
@@ -170,29 +171,29 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
     var hostBucket = VirtualHosts.hostBucket(head, config.domain());
     if (head.method().equals("OPTIONS")) {
-      return corsFilter.preflight(exchange, head, hostBucket);
+      return UnauthorizedBody.holdDuring(
+          exchange, corsFilter.preflight(exchange, head, hostBucket));
     }
-    // A form reserves its memory later, so that anonymous clients cannot hold it.
-    long bodyBytes = UploadLimiter.bufferedBytes(request);
-    long corsLookupBytes = head.header("origin") == null ? 0 : bodyBytes;
-    return UploadLimiter.SHARED
-        .run(corsLookupBytes, () -> corsFilter.apply(exchange, head, hostBucket))
+    return UnauthorizedBody.holdDuring(exchange, corsFilter.apply(exchange, head, hostBucket))
         .compose(_ ->
             S3OperationParser.isFormUpload(head, hostBucket)
                 ? formUploads.handle(exchange, head, hostBucket)
-                : UploadLimiter.SHARED.run(
-                    bodyBytes, () -> authenticateAndRoute(exchange, head, hostBucket)));
+                : authenticateAndRoute(exchange, head, hostBucket));
   }
 
   private Future<Void> authenticateAndRoute(
       S3Exchange exchange, S3RequestHead head, @Nullable String hostBucket) {
-    return authenticator
-        .authenticate(
-            exchange.loginAttempt(), head, String.valueOf(exchange.request().path()), hostBucket)
+    var path = String.valueOf(exchange.request().path());
+    var login = authenticator.authenticate(exchange.loginAttempt(), head, path, hostBucket);
+    return UnauthorizedBody.holdDuring(exchange, login)
         .compose(authenticated -> {
           var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
-          return authorize(exchange, authenticated, operation)
-              .compose(context -> route(context, operation));
+          // Other operations discard their body.
+          long bodyBytes = hasBody(operation) ? UploadLimiter.bufferedBytes(exchange.request()) : 0;
+          return UnauthorizedBody.holdDuring(
+                  exchange, authorize(exchange, authenticated, operation))
+              .compose(
+                  context -> UploadLimiter.SHARED.run(bodyBytes, () -> route(context, operation)));
         });
   }
 

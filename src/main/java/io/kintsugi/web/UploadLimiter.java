@@ -26,15 +26,18 @@ public final class UploadLimiter {
   /// One eighth of the budget is reserved, so that large uploads cannot starve small ones.
   private static final int SMALL_RESERVE_DIVISOR = 8;
 
+  /// Requests that are not authorized yet can take at most a quarter of the budget.
+  private static final int UNAUTHORIZED_DIVISOR = 4;
+
   private final long budgetBytes;
+  private final AtomicLong unauthorizedBytes = new AtomicLong();
   private final AtomicLong usedBytes = new AtomicLong();
 
   UploadLimiter(long budgetBytes) {
     this.budgetBytes = budgetBytes;
   }
 
-  /// Returns how much of the request's body can accumulate while the request is paused. The memory
-  /// must be reserved before the first asynchronous step, such as a credential lookup.
+  /// Returns how much of the request's body can accumulate while the request is paused.
   public static long bufferedBytes(HttpServerRequest request) {
     if (request.headers().contains(HttpHeaders.TRANSFER_ENCODING)) {
       return MAX_BUFFERED_BYTES;
@@ -45,6 +48,19 @@ public final class UploadLimiter {
     } catch (NumberFormatException e) {
       return MAX_BUFFERED_BYTES;
     }
+  }
+
+  /// Counts bytes that have arrived for a request that is not authorized yet, and returns whether
+  /// they fit. They must be released with [#releaseUnauthorized] in either case.
+  public boolean addUnauthorized(long bytes) {
+    long totalBytes = usedBytes.addAndGet(bytes);
+    return unauthorizedBytes.addAndGet(bytes) <= budgetBytes / UNAUTHORIZED_DIVISOR
+        && totalBytes <= budgetBytes;
+  }
+
+  public void releaseUnauthorized(long bytes) {
+    unauthorizedBytes.addAndGet(-bytes);
+    usedBytes.addAndGet(-bytes);
   }
 
   /// Reserves memory until the operation has completed.

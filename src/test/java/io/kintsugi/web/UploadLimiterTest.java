@@ -27,6 +27,15 @@ class UploadLimiterTest {
   }
 
   @Test
+  void unauthorizedBodiesTakeAtMostAQuarter() {
+    assertThat(limiter.addUnauthorized(2 * MIB)).isTrue();
+    assertThat(limiter.addUnauthorized(1)).isFalse();
+    limiter.releaseUnauthorized(1);
+    assertThat(limiter.run(5 * MIB, Future::succeededFuture).succeeded()).isTrue();
+    assertThat(limiter.run(6 * MIB, Future::succeededFuture).failed()).isTrue();
+  }
+
+  @Test
   void releasesTheMemoryOfAnOperationThatThrows() {
     var failed =
         limiter.run(

@@ -7,6 +7,7 @@ import io.kintsugi.s3.auth.S3Authenticator;
 import io.kintsugi.s3.form.PostPolicy.SizeRange;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.http.UnauthorizedBody;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -62,12 +63,12 @@ public final class FormUploadHandler {
     return reader
         .readFields()
         .compose(form ->
+            UnauthorizedBody.holdDuring(
+                exchange, authorize(exchange, form, form.toPutRequest(post), hostBucket)))
+        .compose(upload ->
             UploadLimiter.SHARED.run(
                 UploadLimiter.bufferedBytes(exchange.request()),
-                () ->
-                    authorize(exchange, form, form.toPutRequest(post), hostBucket)
-                        .compose(upload -> reader.readFile(upload.size()).map(upload))
-                        .compose(upload -> store(upload, spool))))
+                () -> reader.readFile(upload.size()).compose(_ -> store(upload, spool))))
         .andThen(_ -> spool.close());
   }
 

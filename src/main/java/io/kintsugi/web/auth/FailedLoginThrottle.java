@@ -26,7 +26,7 @@ public final class FailedLoginThrottle {
   /// A request that presents a credential.
   ///
   /// @param protocol `s3`, `rest` or `grpc`
-  /// @param bodyBytes the upload budget that the request holds until it is answered
+  /// @param bodyBytes the most memory that the body can take until the request is answered
   public record Attempt(String protocol, RequestClient client, long bodyBytes) {}
 
   private final RuntimeEnvironment env;

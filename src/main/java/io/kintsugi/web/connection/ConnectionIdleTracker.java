@@ -16,6 +16,7 @@ public final class ConnectionIdleTracker {
   private final RuntimeEnvironment env;
   private final Channel channel;
   private final ConnectionLimiter limiter;
+  private final BodyReadGate bodyGate;
   private @Nullable MeteredRequestDecoder decoder;
   private @Nullable ConnectionMonitor monitor;
   private int openFiles;
@@ -34,6 +35,7 @@ public final class ConnectionIdleTracker {
     this.env = env;
     this.channel = channel;
     this.limiter = limiter;
+    bodyGate = new BodyReadGate(channel);
     onIdle = this::close;
     restart();
   }
@@ -55,7 +57,9 @@ public final class ConnectionIdleTracker {
       setHeldBytes(0, bodyBytes);
       monitor.onHttp2(http2);
     } else if (decoder == null && pipeline.get(HttpRequestDecoder.class) != null) {
-      decoder = new MeteredRequestDecoder(http, this::setHeadBytes, this::onBodyChunk);
+      decoder =
+          new MeteredRequestDecoder(
+              http, this::setHeadBytes, this::onBodyChunk, bodyGate::afterRead);
       ChannelAccess.replaceRequestDecoder(channel, decoder);
     }
   }
@@ -68,6 +72,7 @@ public final class ConnectionIdleTracker {
   }
 
   private void onBodyChunk(int sizeBytes) {
+    bodyGate.onBodyChunk(sizeBytes);
     if (monitor != null) {
       monitor.onBodyChunk(0, sizeBytes);
     }
@@ -75,6 +80,10 @@ public final class ConnectionIdleTracker {
 
   @Nullable ConnectionMonitor monitor() {
     return monitor;
+  }
+
+  public BodyReadGate bodyGate() {
+    return bodyGate;
   }
 
   boolean isClosed() {
@@ -102,6 +111,7 @@ public final class ConnectionIdleTracker {
 
   void onRequestStarted() {
     activeRequests++;
+    bodyGate.onRequestStarted();
     onIdle = this::close;
     restart();
     suspend();

@@ -31,7 +31,7 @@ final class ConnectionMonitor extends ChannelDuplexHandler {
   private static final long HTTP2_STREAM_BYTES = 3 * 1024;
 
   /// Every chunk or frame becomes several objects, even if it holds one byte.
-  private static final long CHUNK_OVERHEAD_BYTES = 192;
+  static final long CHUNK_OVERHEAD_BYTES = 192;
 
   /// The read-ahead of a file. Other responses of this size are shared, or have another budget.
   private static final long MAX_COUNTED_RESPONSE_BYTES = 256 * 1024;

@@ -32,6 +32,7 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
 
   private final LongConsumer onHeldBytesChanged;
   private final IntConsumer onBodyChunk;
+  private final Runnable afterRead;
   private final int maxLineBytes;
 
   /// The sizes of the complete heads that have no response yet, oldest first.
@@ -48,8 +49,12 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
   private long lineBufferBytes;
 
   MeteredRequestDecoder(
-      Http1ServerConfig config, LongConsumer onHeldBytesChanged, IntConsumer onBodyChunk) {
+      Http1ServerConfig config,
+      LongConsumer onHeldBytesChanged,
+      IntConsumer onBodyChunk,
+      Runnable afterRead) {
     super(config);
+    this.afterRead = afterRead;
     this.onBodyChunk = onBodyChunk;
     this.onHeldBytesChanged = onHeldBytesChanged;
     maxLineBytes = config.getMaxHeaderSize();
@@ -100,6 +105,12 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
     incompleteBytes = decoded ? 0 : incompleteBytes;
     undecodedBytes = decoded ? 0 : input.readableBytes();
     report();
+  }
+
+  @Override
+  public void channelReadComplete(ChannelHandlerContext context) throws Exception {
+    super.channelReadComplete(context);
+    afterRead.run();
   }
 
   /// Netty ignores other codings, so it could disagree with a proxy about the end of the body.
