@@ -94,7 +94,8 @@ class S3UnauthorizedBodyTest {
         --b\r
         Content-Disposition: form-data; name="file"\r
         \r
-        x"""
+        x\
+        """
       })
   void declaredLengthReservesNothing(String request) throws IOException {
     stalled = true;
