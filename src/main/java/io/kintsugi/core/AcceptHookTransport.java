@@ -22,10 +22,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Vert.x reports a connection only after its TLS handshake and, where HTTP/2 is possible, after
 /// its first settings or request head. Until then no limit could count it.
+///
+/// The callback runs on the socket's event loop. So that clients cannot outrun that loop, every
+/// listener has an [AcceptThrottle], and every loop a [HandshakeQueue].
 public final class AcceptHookTransport extends NioTransport {
   private record Listener(int port, @Nullable EventLoop loop) {}
 
   private final Map<Listener, Consumer<Channel>> hooks = new ConcurrentHashMap<>();
+  private final Map<EventLoop, HandshakeQueue> handshakes = new ConcurrentHashMap<>();
 
   /// Passes the sockets of a port that are assigned to the calling verticle's event loop to `hook`,
   /// until the verticle is undeployed. Instances that share an event loop share the first hook.
@@ -48,11 +52,16 @@ public final class AcceptHookTransport extends NioTransport {
   public void configure(TcpConfig config, boolean domainSocket, ServerBootstrap bootstrap) {
     super.configure(config, domainSocket, bootstrap);
     var initializer = bootstrap.config().childHandler();
+    var throttle = new AcceptThrottle();
+    bootstrap.handler(throttle);
     bootstrap.childHandler(
         new ChannelInitializer<>() {
           @Override
           protected void initChannel(Channel channel) {
             channel.pipeline().addLast(initializer);
+            handshakes
+                .computeIfAbsent(channel.eventLoop(), HandshakeQueue::new)
+                .manage(channel.pipeline(), throttle);
             if (channel.isOpen() && channel.localAddress() instanceof InetSocketAddress local) {
               var forAllLoops = hooks.getOrDefault(new Listener(local.getPort(), null), _ -> {});
               hooks

@@ -34,9 +34,10 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / 16;
   }
 
-  /// The client connections of all listeners. Each takes a few kilobytes that no budget counts.
+  /// The client connections of all listeners. Each takes memory that no budget counts: a few
+  /// kilobytes of heap, and the state of its TLS engine with up to one record.
   public long maxConnections() {
-    return heapBytes / (32 * 1024);
+    return heapBytes / (96 * 1024);
   }
 
   /// REST block requests, divided among the gateway instances.
@@ -77,6 +78,12 @@ public record MemoryBudgets(long heapBytes) {
   /// The leased buffers of each off-heap pool.
   public long offHeapPoolBytes() {
     return Math.min(heapBytes / 8, 512 * MIB);
+  }
+
+  /// Unfinished TLS records, handshakes and frames, divided among all listeners. The JVM limits
+  /// direct buffers to the size of the heap.
+  public long offHeapInputBytes() {
+    return heapBytes / 4;
   }
 
   /// DuckDB's limit.

@@ -1,17 +1,56 @@
 package io.kintsugi.web.connection;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
+import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.impl.tcp.Http1xOrH2CHandler;
 import io.vertx.core.net.impl.ConnectionBase;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 
 /// Operations on the Netty channel of a connection that the public Vert.x API does not offer.
 public final class ChannelAccess {
+  /// The input that a decoder keeps between reads. Netty shows it only to subclasses.
+  private static final VarHandle CUMULATION = findCumulation();
+
   private ChannelAccess() {}
+
+  private static VarHandle findCumulation() {
+    try {
+      return MethodHandles.privateLookupIn(ByteToMessageDecoder.class, MethodHandles.lookup())
+          .findVarHandle(ByteToMessageDecoder.class, "cumulation", ByteBuf.class);
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("This version of Netty is not supported", e);
+    }
+  }
+
+  /// Returns the capacity of the buffers that the decoders keep, including that of TLS. One
+  /// undecoded byte keeps a whole receive buffer.
+  static long decoderBufferBytes(Channel channel) {
+    long bytes = 0;
+    for (var entry : channel.pipeline()) {
+      if (entry.getValue() instanceof ByteToMessageDecoder decoder
+          && CUMULATION.get(decoder) instanceof ByteBuf buffer) {
+        bytes += buffer.capacity();
+      }
+    }
+    return bytes;
+  }
+
+  /// Frees the buffers of a closed channel's decoders, none of which may be running.
+  static void releaseDecoderBuffers(Channel channel) {
+    for (var entry : channel.pipeline()) {
+      if (entry.getValue() instanceof ByteToMessageDecoder decoder
+          && CUMULATION.getAndSet(decoder, null) instanceof ByteBuf buffer) {
+        buffer.release();
+      }
+    }
+  }
 
   /// Closes immediately. A normal close waits for pending writes, which never complete if the
   /// client has stopped reading.

@@ -30,6 +30,7 @@ public final class ConnectionIdleTracker {
   private long pendingWriteBytes;
   private long headBytes;
   private long bodyBytes;
+  private long bufferBytes;
 
   ConnectionIdleTracker(RuntimeEnvironment env, Channel channel, ConnectionLimiter limiter) {
     this.env = env;
@@ -95,9 +96,10 @@ public final class ConnectionIdleTracker {
       return;
     }
     setHeldBytes(0, 0);
+    setBufferBytes(0);
     setOpenFiles(0);
     closed = true;
-    limiter.remove(this);
+    limiter.remove(this, channel);
     if (decoder != null) {
       decoder.discard();
     }
@@ -189,6 +191,19 @@ public final class ConnectionIdleTracker {
       bodyBytes = newBodyBytes;
       limiter.addHeldBytes(addedBytes);
     }
+  }
+
+  /// Applies a measurement of the [InputBufferMeter].
+  void setBufferBytes(long bytes) {
+    long addedBytes = bytes - bufferBytes;
+    if (!closed && addedBytes != 0) {
+      bufferBytes = bytes;
+      limiter.addBufferBytes(addedBytes);
+    }
+  }
+
+  long bufferBytes() {
+    return bufferBytes;
   }
 
   long heldBytes() {

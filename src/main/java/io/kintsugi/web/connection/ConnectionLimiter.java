@@ -12,6 +12,7 @@ import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -43,14 +44,18 @@ public final class ConnectionLimiter {
   ///
   /// @param maxConnections includes the files that anonymous requests may have open
   /// @param maxHeldBytes the memory for request heads, and for bodies that no other budget covers
-  public record Limits(int maxConnections, long maxHeldBytes, Duration idleTimeout) {}
+  /// @param maxBufferBytes the memory for input that TLS and the decoders cannot process yet
+  public record Limits(
+      int maxConnections, long maxHeldBytes, long maxBufferBytes, Duration idleTimeout) {}
 
   private final RuntimeEnvironment env;
   private final Http1ServerConfig http;
   private final Limits limits;
   private final boolean monitored;
   private final Set<ConnectionIdleTracker> connections = new HashSet<>();
+  private final List<Channel> recentlyClosed = new ArrayList<>();
   private long heldBytes;
+  private long bufferBytes;
   private int descriptors;
   private boolean contentionReported;
 
@@ -104,6 +109,7 @@ public final class ConnectionLimiter {
     }
     var tracker = new ConnectionIdleTracker(env, channel, this);
     channel.attr(TRACKER).set(tracker);
+    InputBufferMeter.install(channel, tracker, this);
     if (monitored) {
       tracker.startMonitor();
     }
@@ -154,6 +160,21 @@ public final class ConnectionLimiter {
     }
   }
 
+  void addBufferBytes(long bytes) {
+    bufferBytes += bytes;
+    boolean closable = bytes > 0;
+    while (closable && bufferBytes > limits.maxBufferBytes()) {
+      closable = closeCostliest(ConnectionIdleTracker::bufferBytes);
+    }
+  }
+
+  /// Frees the input buffers of closed connections. Netty would first read from all other ready
+  /// connections, which may be thousands. Must not be called from a decoder.
+  void releaseClosedBuffers() {
+    recentlyClosed.forEach(ChannelAccess::releaseDecoderBuffers);
+    recentlyClosed.clear();
+  }
+
   void addDescriptors(int count) {
     descriptors += count;
     boolean closable = count > 0;
@@ -183,12 +204,14 @@ public final class ConnectionLimiter {
     return costliest != null;
   }
 
-  void remove(ConnectionIdleTracker tracker) {
+  void remove(ConnectionIdleTracker tracker, Channel channel) {
+    recentlyClosed.add(channel);
     connections.remove(tracker);
     descriptors--;
   }
 
   private void checkIdleConnections() {
+    releaseClosedBuffers();
     long now = env.nanos();
     for (var tracker : List.copyOf(connections)) {
       tracker.checkIdle(now, limits.idleTimeout().toNanos());

@@ -6,8 +6,8 @@ import io.vertx.core.json.JsonObject;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 
-/// Divides the connections and the request memory of a process among its listeners. The shares are
-/// fixed, so that a flood on one port takes nothing from the others.
+/// Divides the connections, request memory and input buffers of a process among its listeners. The
+/// shares are fixed, so that a flood on one port takes nothing from the others.
 public enum ListenerShare {
   S3(4, 10_000),
   REST(3, 5_000),
@@ -53,7 +53,10 @@ public enum ListenerShare {
     long connections =
         Math.min(maxConnections, affordableConnections(descriptors, MemoryBudgets.PROCESS));
     return new ConnectionLimiter.Limits(
-        (int) Math.ceilDiv(connections, instances), requestMemoryBytes / instances, idleTimeout);
+        (int) Math.ceilDiv(connections, instances),
+        requestMemoryBytes / instances,
+        share(MemoryBudgets.PROCESS.offHeapInputBytes()) / instances,
+        idleTimeout);
   }
 
   /// All listeners together get at most half of the file descriptors, so that origins and the

@@ -68,7 +68,8 @@ class ConnectionLimiterTest {
 
   private void start(int maxConnections) {
     var limits =
-        new ConnectionLimiter.Limits(maxConnections, MAX_HELD_BYTES, Duration.ofMinutes(2));
+        new ConnectionLimiter.Limits(
+            maxConnections, MAX_HELD_BYTES, 16 << 20, Duration.ofMinutes(2));
     Deployable server =
         _ -> {
           var options = new HttpServerOptions();
