@@ -136,7 +136,9 @@ class OverloadIT {
           sockets.getLast().getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
         }
       }
-      s3.put(BUCKET, "meanwhile", OBJECT);
+      // The SDK would reuse an idle connection, which the node is entitled to close.
+      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile")))
+          .isEqualTo(200);
       assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
       assertThat(node.heapBytes()).isLessThan(200L << 20);
     } finally {

@@ -92,6 +92,24 @@ class S3HostileClientTest {
     assertThat(newest.receive().status()).isEqualTo(403);
   }
 
+  @Test
+  void uploadThatPausesOutlastsAFloodOfNewerConnections() throws IOException {
+    var upload = connect();
+    var headers = Map.of("content-length", "5", "expect", "100-continue");
+    upload.send(upload.signedHead("PUT", "/b-1/paused", UNSIGNED, headers));
+    assertThat(upload.receive().status()).isEqualTo(100);
+    for (int i = 0; i < 3 * MAX_CONNECTIONS; i++) {
+      connect();
+    }
+    var newest = clients.getLast();
+    newest.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n");
+    assertThat(newest.receive().status()).isEqualTo(403);
+
+    upload.send("hello");
+    assertThat(upload.receive().status()).isEqualTo(200);
+    s3.deleteObject(b -> b.bucket("b-1").key("paused"));
+  }
+
   /// Each of these heads takes about 65 kB once it is parsed.
   @Test
   void boundsTheMemoryOfUnfinishedHeads() throws IOException {

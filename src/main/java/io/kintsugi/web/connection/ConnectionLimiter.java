@@ -37,6 +37,10 @@ public final class ConnectionLimiter {
   /// holds many times as much as every other.
   private static final double BUSY_LAG_NANOS = BASE_LAG_NANOS / 16;
 
+  /// How much more a connection counts if it has no request in progress. In a fast flood no
+  /// connection is old, and a transfer that pauses for a moment would otherwise lag most.
+  private static final int IDLE_WEIGHT = 16;
+
   private static final AttributeKey<ConnectionIdleTracker> TRACKER =
       AttributeKey.valueOf("kintsugi.tracker");
 
@@ -179,7 +183,7 @@ public final class ConnectionLimiter {
     descriptors += count;
     boolean closable = count > 0;
     while (closable && descriptors > limits.maxConnections()) {
-      closable = closeCostliest(_ -> 1);
+      closable = closeCostliest(tracker -> tracker.hasActiveRequest() ? 1 : IDLE_WEIGHT);
     }
   }
 
