@@ -8,9 +8,6 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.Main;
 import io.kintsugi.node.ExpectedObjects.Content;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.Socket;
-import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -179,7 +176,8 @@ class FileDescriptorLimitIT {
         clients.add(threads.submit(new Client(presigner, i)::run));
       }
       connected.await();
-      var idleSockets = exhaustDescriptors();
+      // Clients cannot use up the descriptors, because their connections are limited.
+      node.limitDescriptors(node.descriptors());
       exhausted.countDown();
       for (var client : clients) {
         assertThat(client.get()).isTrue();
@@ -187,9 +185,7 @@ class FileDescriptorLimitIT {
       System.err.println(
           "refused %d, for instance %s; lost %s"
               .formatted(rejections.size(), rejections.peek(), connectionErrors));
-      for (var socket : idleSockets) {
-        socket.close();
-      }
+      node.limitDescriptors(MAX_OPEN_FILES);
       assertThat(rejections)
           .isNotEmpty()
           .allSatisfy(response -> assertThat(response).startsWith(UNAVAILABLE + " <"));
@@ -204,19 +200,6 @@ class FileDescriptorLimitIT {
       store.put(BUCKET, "before/" + i, content.bytes());
       expected.recordAcknowledged("before/" + i, content);
     }
-  }
-
-  /// Connections beyond the limit wait in the accept backlog.
-  private List<Socket> exhaustDescriptors() throws Exception {
-    var url = URI.create(node.httpUrl());
-    var sockets = new ArrayList<Socket>();
-    for (int i = 0; i < MAX_OPEN_FILES; i++) {
-      sockets.add(new Socket(InetAddress.ofLiteral(url.getHost()), url.getPort()));
-    }
-    await("no descriptor is left")
-        .atMost(TIMEOUT)
-        .until(() -> node.descriptors() >= MAX_OPEN_FILES - 1);
-    return sockets;
   }
 
   private void assertRecovered(NodeS3Client store) throws Exception {

@@ -344,6 +344,12 @@ public final class RunningNode implements AutoCloseable {
     return open;
   }
 
+  /// Changes the soft limit on the open files of the running JVM.
+  void limitDescriptors(long count) throws Exception {
+    new CommandRunner(data)
+        .runChecked("prlimit", "--pid=" + process.pid(), "--nofile=" + count + ":");
+  }
+
   int descriptors() throws IOException {
     try (var descriptors = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
       return (int) descriptors.count();
