@@ -1,13 +1,13 @@
 package io.kintsugi.s3;
 
+import static io.kintsugi.web.UploadBudgetProbe.fits;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
-import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.web.UploadBudgetProbe;
 import io.kintsugi.web.UploadLimiter;
-import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.eventbus.DeliveryContext;
 import java.io.IOException;
@@ -26,9 +26,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the memory of requests that wait for their authorization (F6).
 class S3UnauthorizedBodyTest {
-  private static final long BUDGET_BYTES = MemoryBudgets.PROCESS.uploadBytes();
   private static final int MIB = 1 << 20;
 
+  private final long budgetBytes = UploadBudgetProbe.freeBytes();
   private final S3GatewayFixture gateway = new S3GatewayFixture();
   private final List<RawS3Client> clients = new ArrayList<>();
   private final Queue<DeliveryContext<Object>> lookups = new ConcurrentLinkedQueue<>();
@@ -63,14 +63,10 @@ class S3UnauthorizedBodyTest {
     stalled = false;
     lookups.forEach(DeliveryContext::next);
     try {
-      await().until(() -> fits(BUDGET_BYTES));
+      await().until(() -> fits(budgetBytes));
     } finally {
       gateway.close();
     }
-  }
-
-  private static boolean fits(long bytes) {
-    return UploadLimiter.SHARED.runUrgent(bytes, Future::succeededFuture).succeeded();
   }
 
   private RawS3Client connect() throws IOException {
@@ -102,13 +98,13 @@ class S3UnauthorizedBodyTest {
     connect().send(request.formatted("Host: localhost\r\nContent-Length: 9999999\r\n"));
     await().until(() -> !lookups.isEmpty());
 
-    assertThat(fits(BUDGET_BYTES - 4096)).isTrue();
+    assertThat(fits(budgetBytes - 4096)).isTrue();
   }
 
   @Test
   void bodyThatDoesNotFitIsRefusedWithoutEndingOtherTransfers() throws IOException {
     stalled = true;
-    var _ = UploadLimiter.SHARED.runUrgent(BUDGET_BYTES - 1000, otherUploads::future);
+    var _ = UploadLimiter.SHARED.runUrgent(budgetBytes - 1000, otherUploads::future);
     var client = connect();
     client.send("PUT /stalled/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999\r\n\r\n");
     client.send(new byte[MIB]);
@@ -127,13 +123,13 @@ class S3UnauthorizedBodyTest {
     var headers = Map.of("Content-Length", "" + 8 * MIB);
     client.send(client.signedHead("PUT", "/stalled/k", "UNSIGNED-PAYLOAD", headers));
     client.send(new byte[MIB / 16]);
-    await().until(() -> !lookups.isEmpty() && !fits(BUDGET_BYTES - MIB / 32));
+    await().until(() -> !lookups.isEmpty() && !fits(budgetBytes - MIB / 32));
     var rest =
         gateway.vertx.executeBlocking(() -> {
           client.send(new byte[8 * MIB - MIB / 16]);
           return client.receive().status();
         });
-    await().during(Duration.ofMillis(300)).until(() -> fits(BUDGET_BYTES - MIB / 4));
+    await().during(Duration.ofMillis(300)).until(() -> fits(budgetBytes - MIB / 4));
 
     stalled = false;
     lookups.remove().next();
