@@ -13,9 +13,8 @@ import io.kintsugi.contract.analytics.AnalyticsContract.AggregateResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.UploadBudgetProbe;
 import io.kintsugi.web.connection.RawHttpClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -46,10 +45,12 @@ class RestHostileClientTest extends RestFixture {
 
   private final List<RawHttpClient> clients = new ArrayList<>();
   private volatile boolean revoked;
+  private long budgetBytes;
 
   @BeforeAll
   @Override
   public void deploy() {
+    budgetBytes = UploadBudgetProbe.freeBytes();
     VertxEnvironment.of(vertx, new JsonObject())
         .bus()
         .handle(
@@ -81,9 +82,8 @@ class RestHostileClientTest extends RestFixture {
     return clients.getLast();
   }
 
-  private static boolean isUploadBudgetFree(long exceptBytes) {
-    long bytes = MemoryBudgets.PROCESS.uploadBytes() - exceptBytes;
-    return UploadLimiter.SHARED.runUrgent(bytes, Future::succeededFuture).succeeded();
+  private boolean isUploadBudgetFree(long exceptBytes) {
+    return UploadBudgetProbe.fits(budgetBytes - exceptBytes);
   }
 
   @Test
