@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /// One record of a journal file: a batch of catalog changes or a part of a snapshot.
 ///
@@ -97,6 +98,15 @@ public record JournalRecord(
 
   /// Decodes the record at `offset`. Only the bytes before `end` are available.
   public static Decoded decode(byte[] source, int offset, int end, KeyRing keys) {
+    return decodeRecord(source, offset, end, keys);
+  }
+
+  /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost.
+  public static Decoded decodeUnauthenticated(byte[] source, int offset, int end) {
+    return decodeRecord(source, offset, end, null);
+  }
+
+  private static Decoded decodeRecord(byte[] source, int offset, int end, @Nullable KeyRing keys) {
     int available = end - offset;
     if (available < HEADER_BYTES) {
       return new Decoded.Torn(HEADER_BYTES - available);
@@ -152,9 +162,12 @@ public record JournalRecord(
   }
 
   private static Decoded authenticate(
-      byte[] source, int offset, int bytes, ByteBuffer header, KeyRing keys) {
+      byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys) {
     if (header.getShort(FORMAT_OFFSET) != FORMAT) {
       return new Decoded.Unknown("format " + header.getShort(FORMAT_OFFSET));
+    }
+    if (keys == null) {
+      return parse(source, offset, bytes, header);
     }
     var key = keys.find(header.getInt(KEY_ID_OFFSET));
     if (key == null) {

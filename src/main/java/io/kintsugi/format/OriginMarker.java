@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /// The signed file in an origin's root that identifies its cluster, origin id and incarnation.
 ///
@@ -51,6 +52,16 @@ public record OriginMarker(
 
   /// Parses and authenticates a marker file.
   public static Decoded decode(byte[] source, String localClusterId, KeyRing keys) {
+    return decodeMarker(source, localClusterId, keys);
+  }
+
+  /// Parses a marker file of any cluster, as [Decoded.Foreign] or [Decoded.Unreadable].
+  public static Decoded decodeUnauthenticated(byte[] source) {
+    return decodeMarker(source, "", null);
+  }
+
+  private static Decoded decodeMarker(
+      byte[] source, String localClusterId, @Nullable KeyRing keys) {
     if (source.length > MAX_BYTES) {
       return new Decoded.Unreadable("marker exceeds " + MAX_BYTES + " bytes");
     }
@@ -63,7 +74,7 @@ public record OriginMarker(
     }
   }
 
-  private static Decoded read(byte[] source, String localClusterId, KeyRing keys)
+  private static Decoded read(byte[] source, String localClusterId, @Nullable KeyRing keys)
       throws CanonicalJsonReader.MalformedJsonException {
     var json = new CanonicalJsonReader(source, 0, source.length);
     if (json.readLong("format") != FORMAT) {
@@ -86,7 +97,7 @@ public record OriginMarker(
     if (!Arrays.equals(marker.toJsonWriter(keyId).putString("mac", mac).finish(), source)) {
       throw json.malformed("non-canonical JSON");
     }
-    if (!marker.clusterId.equals(localClusterId)) {
+    if (keys == null || !marker.clusterId.equals(localClusterId)) {
       return new Decoded.Foreign(marker);
     }
     var key = keys.find(keyId);

@@ -4,7 +4,9 @@ import io.kintsugi.format.ClusterKey.Purpose;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /// Encodes and verifies the blocks of a shard. A block is a 64-byte header that identifies its
 /// write, shard and position, followed by the payload.
@@ -43,8 +45,10 @@ public final class ShardBlock {
 
   /// Writes the block header at `offset`. The payload must already be at `offset + 64`, and must be
   /// authentic, because the tag vouches for it.
+  ///
+  /// @param key may be null for a shard without tags
   public static void encodeHeader(
-      byte[] buffer, int offset, ShardHeader header, int blockNumber, ClusterKey key) {
+      byte[] buffer, int offset, ShardHeader header, int blockNumber, @Nullable ClusterKey key) {
     int payloadBytes = header.layout().cellBytes(blockNumber);
     var block =
         ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes).slice();
@@ -52,7 +56,9 @@ public final class ShardBlock {
     block.putLong(header.writeId().session()).putLong(header.writeId().counter());
     block.put((byte) header.index()).put((byte) header.k()).put((byte) header.m()).put((byte) 0);
     block.putInt(payloadBytes).rewind();
-    block.put(TAG_OFFSET, header.isTagged() ? tag(block, key) : new byte[TAG_BYTES]);
+    block.put(
+        TAG_OFFSET,
+        header.isTagged() ? tag(block, Objects.requireNonNull(key)) : new byte[TAG_BYTES]);
     block.putInt(0, checksum(block));
   }
 

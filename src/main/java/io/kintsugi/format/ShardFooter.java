@@ -62,6 +62,16 @@ public final class ShardFooter {
   /// Decodes a footer of exactly `length` bytes. The JSON is parsed only after checksum, key and
   /// MAC have been verified.
   public static Decoded decode(byte[] source, int offset, int length, KeyRing keys) {
+    return decodeFooter(source, offset, length, keys);
+  }
+
+  /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost.
+  public static Decoded decodeUnauthenticated(byte[] footer) {
+    return decodeFooter(footer, 0, footer.length, null);
+  }
+
+  private static Decoded decodeFooter(
+      byte[] source, int offset, int length, @Nullable KeyRing keys) {
     var failure = verifyTrailer(source, offset, length, keys);
     if (failure != null) {
       return failure;
@@ -72,7 +82,7 @@ public final class ShardFooter {
   }
 
   private static @Nullable Decoded verifyTrailer(
-      byte[] source, int offset, int length, KeyRing keys) {
+      byte[] source, int offset, int length, @Nullable KeyRing keys) {
     if (length <= TRAILER_BYTES || length > MAX_BYTES) {
       return new Decoded.Malformed("invalid footer length " + length);
     }
@@ -81,14 +91,16 @@ public final class ShardFooter {
     if (trailer.getInt(12) != checksum(source, offset, jsonBytes + 12)) {
       return new Decoded.BadChecksum();
     }
-    var key = keys.find(trailer.getInt(8));
-    if (key == null) {
-      return new Decoded.UnknownKey(trailer.getInt(8));
-    }
-    var mac = Arrays.copyOfRange(source, offset + length - ClusterKey.MAC_BYTES, offset + length);
-    int signedBytes = length - ClusterKey.MAC_BYTES;
-    if (!MessageDigest.isEqual(key.mac(Purpose.FOOTER, source, offset, signedBytes), mac)) {
-      return new Decoded.BadMac();
+    if (keys != null) {
+      var key = keys.find(trailer.getInt(8));
+      if (key == null) {
+        return new Decoded.UnknownKey(trailer.getInt(8));
+      }
+      var mac = Arrays.copyOfRange(source, offset + length - ClusterKey.MAC_BYTES, offset + length);
+      int signedBytes = length - ClusterKey.MAC_BYTES;
+      if (!MessageDigest.isEqual(key.mac(Purpose.FOOTER, source, offset, signedBytes), mac)) {
+        return new Decoded.BadMac();
+      }
     }
     return trailer.getInt(0) == jsonBytes
         ? null

@@ -8,7 +8,7 @@ import java.util.Map;
 ///
 /// Snapshots stay on the origins across upgrades, so a migration that renames a journaled table or
 /// column must add an entry here. Entries are never removed, and old names are never reused.
-final class SnapshotUpgrader {
+public final class SnapshotUpgrader {
   private static final Map<String, String> RENAMED_TABLES =
       Map.of(
           "collected", "gc_stats",
@@ -42,7 +42,7 @@ final class SnapshotUpgrader {
 
   private SnapshotUpgrader() {}
 
-  static SnapshotRow upgrade(SnapshotRow row) {
+  public static SnapshotRow upgrade(SnapshotRow row) {
     var table = RENAMED_TABLES.getOrDefault(row.table(), row.table());
     var renames = RENAMED_COLUMNS.getOrDefault(table, Map.of());
     // Avoid parsing rows that cannot contain an old column.

@@ -2,6 +2,7 @@ package io.kintsugi.common.encryption;
 
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.Pure;
+import io.kintsugi.format.PartialManifest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -115,6 +116,9 @@ public final class CipherLayout {
       int last = Integer.parseInt(entry, dash + 1, colon, 10);
       long sizeBytes = Long.parseLong(entry.substring(colon + 1));
       for (int number = Integer.parseInt(entry, 0, dash, 10); number <= last; number++) {
+        if (parts.size() == PartialManifest.Upload.MAX_PART) {
+          throw new IllegalArgumentException("The cipher layout has too many parts");
+        }
         parts.add(new Part(number, offset, sizeBytes, storedOffset));
         offset += sizeBytes;
         storedOffset += storedBytes(sizeBytes);
@@ -130,6 +134,10 @@ public final class CipherLayout {
   /// Returns the size of the ciphertext of one part.
   public static long storedBytes(long plaintextBytes) {
     return plaintextBytes + HEADER_BYTES + chunkCount(plaintextBytes) * TAG_BYTES;
+  }
+
+  public List<Part> parts() {
+    return List.copyOf(parts);
   }
 
   /// Returns the size of all stored bytes.

@@ -96,7 +96,9 @@ public final class DataKey {
     openWithCustomerKey(customerKey, bucket, key, headers);
   }
 
-  private static @Nullable DataKey openWithCustomerKey(
+  /// Unwraps the key of an SSE-C object, or returns null for any other. Fails like
+  /// [#verifyCustomerKey].
+  public static @Nullable DataKey openWithCustomerKey(
       @Nullable CustomerKey customerKey, String bucket, String key, Map<String, String> headers) {
     boolean required = EncryptionMetadata.mode(headers) == EncryptionMode.SSE_C;
     if (required != (customerKey != null)) {

@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 @Pure
 public final class JournalCoverage {
   /// An inclusive range of sequence numbers.
-  record Span(long first, long last) {
+  public record Span(long first, long last) {
     @Override
     public String toString() {
       return first == last ? Long.toString(first) : first + ".." + last;
@@ -138,7 +138,7 @@ public final class JournalCoverage {
   }
 
   /// Greedily selects records that cover the changes starting at `from`, skipping over gaps.
-  static List<RecordLocation> replayPath(long from, List<RecordLocation> records) {
+  public static List<RecordLocation> replayPath(long from, List<RecordLocation> records) {
     var sorted =
         records.stream()
             .sorted(

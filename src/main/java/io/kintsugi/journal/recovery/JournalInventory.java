@@ -82,12 +82,12 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
   }
 
   /// The position and sequence range of a verified record.
-  record RecordLocation(
+  public record RecordLocation(
       String originId, String file, long offset, int bytes, long firstSeq, long lastSeq) {}
 
   /// A complete snapshot.
-  record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {
-    Snapshot {
+  public record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {
+    public Snapshot {
       records = List.copyOf(records);
     }
   }
