@@ -5,7 +5,6 @@ import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -183,7 +182,7 @@ final class PgCluster {
 
   /// Runs `initdb` in a temporary directory and renames that on success.
   private void init(String user) throws IOException {
-    if (Files.exists(home.databaseDir()) && !isEmpty(home.databaseDir())) {
+    if (!home.isDatabaseDirEmpty()) {
       throw new DatabaseSetupException(
           Code.NOT_A_DATABASE,
           home.databaseDir() + " is neither empty nor a PostgreSQL database",
@@ -207,12 +206,6 @@ final class PgCluster {
     } finally {
       Files.deleteIfExists(passwordFile);
       OwnerOnlyFiles.deleteRecursively(tempDir);
-    }
-  }
-
-  private static boolean isEmpty(Path directory) throws IOException {
-    try (var entries = Files.list(directory)) {
-      return entries.findAny().isEmpty();
     }
   }
 

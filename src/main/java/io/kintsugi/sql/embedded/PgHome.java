@@ -53,6 +53,16 @@ record PgHome(Path root) {
     return Files.exists(databaseDir().resolve("PG_VERSION"));
   }
 
+  /// Returns true also if the directory is missing.
+  boolean isDatabaseDirEmpty() throws IOException {
+    if (Files.notExists(databaseDir())) {
+      return true;
+    }
+    try (var entries = Files.list(databaseDir())) {
+      return entries.findAny().isEmpty();
+    }
+  }
+
   /// Returns the database password. A new password is persisted before `initdb` uses it.
   String loadOrCreatePassword() throws IOException {
     var file = root.resolve("password");

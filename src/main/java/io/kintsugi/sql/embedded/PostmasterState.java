@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -144,16 +145,25 @@ sealed interface PostmasterState {
 
   /// Checks all processes. Needed when the pid file was created but not yet written.
   private static PostmasterState searchProcesses(Path directory) throws IOException {
-    var realDirectory = directory.toRealPath();
+    var pids = findProcesses(directory);
+    return pids.isEmpty()
+        ? new Stale("empty pid file")
+        : new Unknown("pid=" + pids.getFirst() + " has not written the pid file yet");
+  }
+
+  /// Returns the server processes of a directory, which may have been deleted.
+  static List<Long> findProcesses(Path directory) throws IOException {
+    var realDirectory = Files.exists(directory) ? directory.toRealPath() : directory;
+    var pids = new ArrayList<Long>();
     try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
       for (var process : processes) {
         var pid = parseNumber(process.getFileName().toString());
         if (classify(readProcessInfo(pid), realDirectory) == Ownership.OURS) {
-          return new Unknown("pid=" + pid + " has not written the pid file yet");
+          pids.add(pid);
         }
       }
     }
-    return new Stale("empty pid file");
+    return pids;
   }
 
   /// A server in single-user mode writes a negative pid.
