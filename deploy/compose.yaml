@@ -18,6 +18,8 @@ services:
       - data:/var/lib/kintsugi
       # Named volumes share one disk. For real protection, bind an empty directory of each disk,
       # owned by uid 10001: /mnt/a/kintsugi:/mnt/a
+      # To see disks that are mounted after the container has started, bind their parent instead:
+      # /mnt:/mnt:rslave
       - a:/mnt/a
       - b:/mnt/b
       - c:/mnt/c

@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.common.MountProbe;
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
@@ -10,13 +11,17 @@ import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.embedded.PgBinaries;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /// Implements `kintsugi config check`: validates the files and directories that a configuration
 /// refers to. It writes nothing and opens no connection, so it is safe beside a running node.
 final class ConfigChecker {
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
+
   private ConfigChecker() {}
 
   /// Returns a summary of the configuration, or throws with the first problem.
@@ -74,16 +79,25 @@ final class ConfigChecker {
     return "certificate " + tls.certificateFile() + ", expires " + certificate.expiresAt();
   }
 
-  /// A missing directory is created at startup, so its nearest existing ancestor is checked.
   private static void requireWritable(String subject, Path directory) {
+    new MountProbe<>(() -> findWriteProblem(directory))
+        .await(PROBE_TIMEOUT)
+        .orElse(Optional.of(directory + " does not respond. Check its mount."))
+        .ifPresent(problem -> {
+          throw new StartupException("Cannot use " + subject + ": " + problem);
+        });
+  }
+
+  /// A missing directory is created at startup, so its nearest existing ancestor is checked.
+  private static Optional<String> findWriteProblem(Path directory) {
     var existing = directory;
     while (existing.getParent() != null && !Files.exists(existing)) {
       existing = existing.getParent();
     }
-    if (!Files.isDirectory(existing) || !Files.isWritable(existing)) {
-      throw new StartupException(
-          "Cannot use %s: %s is not a directory that user %s can write to"
-              .formatted(subject, existing, System.getProperty("user.name")));
-    }
+    return Files.isDirectory(existing) && Files.isWritable(existing)
+        ? Optional.empty()
+        : Optional.of(
+            "%s is not a directory that user %s can write to"
+                .formatted(existing, System.getProperty("user.name")));
   }
 }

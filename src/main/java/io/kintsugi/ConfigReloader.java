@@ -30,6 +30,7 @@ import org.slf4j.LoggerFactory;
 final class ConfigReloader {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigReloader.class);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+  private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(30);
 
   /// The verticles besides `origin` that have reloadable settings.
   private static final List<String> VERTICLES = List.of("catalog", "gc", "cache", "federation");
@@ -108,6 +109,30 @@ final class ConfigReloader {
     LoggingConfigurator.apply(next.node(), next.logFormat(), next.logLevels());
     node.setShutdown(next.shutdown());
     VERTICLES.forEach(verticle -> node.reconfigure(verticle, next));
+  }
+
+  /// Replaces the self-signed certificate whenever it has expired or the clock has left its period.
+  void keepCertificateValid() {
+    Thread.ofPlatform()
+        .daemon()
+        .name("certificate-renewal")
+        .start(() -> {
+          while (true) {
+            LockSupport.parkNanos(CERTIFICATE_CHECK_INTERVAL.toNanos());
+            renewCertificate();
+          }
+        });
+  }
+
+  private synchronized void renewCertificate() {
+    var tls = current.tls();
+    try {
+      if (tls != null && tls.selfSigned() && node.presentsInvalidCertificate()) {
+        node.replaceCertificate(TlsCertificate.load(tls));
+      }
+    } catch (RuntimeException e) {
+      LOG.error("Cannot renew the self-signed certificate cause=\"{}\"", describe(e));
+    }
   }
 
   /// Handles SIGHUP with `sun.misc.Signal`, the JDK's only signal API. It is called by reflection

@@ -3,6 +3,7 @@ package io.kintsugi;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.cluster.NodeMembership;
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.SecretFile;
@@ -85,6 +86,7 @@ final class KintsugiNode {
   private final Vertx vertx;
   private boolean journalEnabled;
   private volatile ShutdownConfig shutdown;
+  private volatile @Nullable TlsCertificate presentedCertificate;
   private final Deque<Deployment> deployments = new ArrayDeque<>();
   private final Map<String, VerticleDeploymentConfig.Entry> runningEntries = new HashMap<>();
   private final DeploymentReporter reporter;
@@ -169,7 +171,11 @@ final class KintsugiNode {
 
   private static void createDataDirectory(Path data) {
     try {
-      Files.createDirectories(data);
+      if (!Files.isDirectory(data)) {
+        Files.createDirectories(data);
+        // Otherwise a power cut could lose the directory, and the cluster key with it.
+        OwnerOnlyFiles.fsync(data.toAbsolutePath().getParent());
+      }
     } catch (IOException e) {
       throw new StartupException("Cannot create data directory " + data + ": " + e.getMessage(), e);
     }
@@ -192,6 +198,7 @@ final class KintsugiNode {
     certificate.findValidityProblem(Instant.now()).ifPresent(LOG::error);
     var engine = HttpServerRegistry.TlsEngine.preferred();
     HttpServerRegistry.of(vertx).enableTls(engine, certificate.toKeyCertOptions());
+    presentedCertificate = certificate;
     LOG.info(
         "TLS enabled engine={} expires={} sha256={}",
         engine,
@@ -199,9 +206,15 @@ final class KintsugiNode {
         certificate.fingerprint());
   }
 
+  boolean presentsInvalidCertificate() {
+    var certificate = presentedCertificate;
+    return certificate != null && certificate.findValidityProblem(Instant.now()).isPresent();
+  }
+
   /// Blocks until all listeners present the certificate.
   void replaceCertificate(TlsCertificate certificate) {
     HttpServerRegistry.of(vertx).replaceCertificate(certificate.toKeyCertOptions()).await();
+    presentedCertificate = certificate;
     LOG.info(
         "Certificate loaded expires={} sha256={}",
         certificate.expiresAt(),
@@ -261,7 +274,7 @@ final class KintsugiNode {
   }
 
   /// Generates a cluster key if there is none, unless existing origins were written with one.
-  private void ensureClusterKey() {
+  private void ensureClusterKey(Future<Void> cancelled) {
     var file = keyFile(config);
     // A dangling symlink may point to an unmounted volume and must not be replaced.
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -272,7 +285,7 @@ final class KintsugiNode {
             || config.shardOrigins().stream()
                 .filter(origin -> origin.kind() == OriginKind.LOCAL)
                 .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
-                .anyMatch(path -> Files.exists(path.resolve("kintsugi-origin.json")));
+                .anyMatch(path -> StartupPrerequisites.hasMarker(path, cancelled));
     if (keyInUse) {
       throw new StartupException(
           "The cluster key "
@@ -335,11 +348,11 @@ final class KintsugiNode {
     for (var entry : deploymentConfig.entries()) {
       // The catalog needs no key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
-        ensureClusterKey();
+        ensureClusterKey(cancelled);
       }
       deploy(entry, cancelled);
       if (entry.name().equals("catalog")) {
-        ensureClusterKey();
+        ensureClusterKey(cancelled);
         // Exiting waits for the shutdown hook, which needs the event loops.
         membership.register(vertx, () -> Thread.ofPlatform().start(() -> System.exit(1)));
       }

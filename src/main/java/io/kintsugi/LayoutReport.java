@@ -1,11 +1,13 @@
 package io.kintsugi;
 
 import io.kintsugi.catalog.bucket.BucketValidator;
+import io.kintsugi.common.MountProbe;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,6 +17,8 @@ import java.util.function.Function;
 /// Tells the operator which layout new buckets get, how many lost origins it survives, and which
 /// origins would be lost together because they are on the same device.
 final class LayoutReport {
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+
   private LayoutReport() {}
 
   /// @param originCount the size of the pool, which includes origins added at run time
@@ -56,19 +60,23 @@ final class LayoutReport {
         .formatted(String.join(", ", paths), origins(paths.size()));
   }
 
-  /// Returns the groups of local origin paths that are on one device.
+  /// Returns the groups of local origin paths that are on one device. Omits hung mounts.
   private static List<List<String>> findSharedDevices(
       List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
-    var pathsByDevice = new LinkedHashMap<String, List<String>>();
+    var probes = new LinkedHashMap<String, MountProbe<Optional<String>>>();
     for (var origin : configured) {
       if (origin.kind() == OriginKind.LOCAL) {
         var path = origin.settings().getOrDefault("path", "");
-        device
-            .apply(Path.of(path))
-            .ifPresent(
-                name -> pathsByDevice.computeIfAbsent(name, _ -> new ArrayList<>()).add(path));
+        probes.put(path, new MountProbe<>(() -> device.apply(Path.of(path))));
       }
     }
+    var pathsByDevice = new LinkedHashMap<String, List<String>>();
+    probes.forEach((path, probe) ->
+        probe
+            .await(PROBE_TIMEOUT)
+            .orElse(Optional.empty())
+            .ifPresent(
+                name -> pathsByDevice.computeIfAbsent(name, _ -> new ArrayList<>()).add(path)));
     return pathsByDevice.values().stream().filter(paths -> paths.size() > 1).toList();
   }
 

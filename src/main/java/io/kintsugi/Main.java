@@ -65,11 +65,11 @@ public final class Main {
         commandLine.printVersionHelp(System.out);
         return 0;
       }
-      var config = options.resolve(System.getenv());
       if (checkOnly) {
-        ConfigChecker.check(config).forEach(System.out::println);
+        ConfigChecker.check(options.resolve(System.getenv())).forEach(System.out::println);
         return 0;
       }
+      var config = StartupPrerequisites.resolveConfig(() -> options.resolve(System.getenv()));
       config.requireDisks();
       exitWithParent(System.getenv());
       serve(options, config);
@@ -158,12 +158,14 @@ public final class Main {
     var versions = watchedFile.map(file -> ConfigReloader.readVersions(file, config));
     KintsugiNode node;
     try {
+      StartupPrerequisites.await(config, cancelled.future());
       node = KintsugiNode.start(config, cancelled.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
       throw e;
     }
+    reloader.join().keepCertificateValid();
     watchedFile.ifPresent(file -> reloader.join().watch(file, versions.orElseThrow()));
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);

@@ -8,8 +8,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class LayoutReportTest {
@@ -49,5 +51,20 @@ class LayoutReportTest {
         .startsWith("warning: /a/1, /a/2 are on the same device")
         .endsWith("more than the layout survives");
     assertThat(describe("/a/1", "/b", "/a/2", "/c").getLast()).endsWith("loses 2 origins at once");
+  }
+
+  @Test
+  @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void omitsAMountThatHangs() {
+    var origins =
+        Stream.of("/a", "/hung", "/b")
+            .map(path -> OriginDefinition.of("disk", OriginKind.LOCAL, Map.of("path", path)))
+            .toList();
+    var hung = new CompletableFuture<Optional<String>>();
+    var lines =
+        LayoutReport.describe(
+            3, origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda"));
+    hung.complete(Optional.empty());
+    assertThat(lines.getLast()).startsWith("warning: /a, /b are on the same device");
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.config.ClusterConfig;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
+import io.kintsugi.config.StartupWait;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RenewNode;
 import io.kintsugi.core.AcceptHookTransport;
@@ -56,9 +57,6 @@ public final class NodeMembership {
   private static final Logger LOG = LoggerFactory.getLogger(NodeMembership.class);
   private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(2_500);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
-
-  /// Long enough for Hazelcast to drop a dead member and to merge separately formed clusters.
-  private static final Duration PEER_WAIT = Duration.ofSeconds(40);
 
   /// Closes the bus connections to a node that has hung, which frees their buffers.
   private static final Duration BUS_PING_INTERVAL = Duration.ofSeconds(10);
@@ -279,17 +277,9 @@ public final class NodeMembership {
     }
     var router = ClusterRouter.of(vertx);
     router.start(config.node(), cluster.peerTimeout()).await();
-    long deadlineNanos = System.nanoTime() + PEER_WAIT.toNanos();
-    withRegister(register -> {
-      for (var problem = findPeerProblem(router, register);
-          problem != null;
-          problem = findPeerProblem(router, register)) {
-        if (System.nanoTime() - deadlineNanos > 0) {
-          throw refusal(problem);
-        }
-        pause();
-      }
-    });
+    withRegister(register ->
+        new StartupWait(cancelled)
+            .until("the other nodes", () -> findPeerProblem(router, register)));
   }
 
   /// Returns a problem that may pass, or null if a peer answers or this is the only node.

@@ -16,7 +16,7 @@ final class NodeRegister implements AutoCloseable {
   private static final String LIST =
       """
       SELECT name, location, address, version, key_id, ca_fingerprint, last_seen,
-             running AND last_seen > clock_timestamp() - interval '%d seconds'
+             running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < %d
         FROM node ORDER BY name
       """
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
@@ -51,7 +51,8 @@ final class NodeRegister implements AutoCloseable {
 
   /// A registered node.
   ///
-  /// @param live whether it renewed its registration recently. It may have been killed since
+  /// @param live whether it renewed its registration recently. It may have been killed since. A
+  ///   renewal in the future was made while the clock was ahead, and is not recent
   record Entry(NodeIdentity node, OffsetDateTime lastSeen, boolean live) {}
 
   private interface SqlWork<T> {

@@ -20,7 +20,6 @@ import java.security.spec.ECGenParameterSpec;
 import java.security.spec.ECPoint;
 import java.security.spec.ECPrivateKeySpec;
 import java.security.spec.ECPublicKeySpec;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Date;
 import java.util.List;
@@ -47,8 +46,10 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 /// @param authorityFingerprint the SHA-256 hash of the authority's certificate
 public record ClusterCertificates(
     TlsCertificate node, String authorityPem, String authorityFingerprint) {
-  private static final Duration VALIDITY = Duration.ofDays(3650);
-  private static final Duration CLOCK_SKEW_ALLOWANCE = Duration.ofDays(1);
+  /// RFC 5280's value for no expiry. Certificates are valid from 1970 until then, so that neither
+  /// the clock that issues them nor that of a node can keep a cluster from forming.
+  private static final Instant NO_EXPIRY = Instant.parse("9999-12-31T23:59:59Z");
+
   private static final int SERIAL_BITS = 127;
   private static final int DERIVATION_ITERATIONS = 200_000;
 
@@ -195,14 +196,8 @@ public record ClusterCertificates(
 
   private static X509v3CertificateBuilder builder(
       X500Name issuer, X500Name subject, PublicKey key) {
-    var validFrom = Instant.now().minus(CLOCK_SKEW_ALLOWANCE);
     return new JcaX509v3CertificateBuilder(
-        issuer,
-        newSerial(),
-        Date.from(validFrom),
-        Date.from(validFrom.plus(VALIDITY)),
-        subject,
-        key);
+        issuer, newSerial(), Date.from(Instant.EPOCH), Date.from(NO_EXPIRY), subject, key);
   }
 
   private static void write(

@@ -6,7 +6,9 @@ import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.net.UnknownHostException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
@@ -31,14 +33,16 @@ import org.bouncycastle.cert.X509CertificateHolder;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Generates and stores the self-signed certificate of a node that was given none.
 ///
 /// Clients trust the certificate itself, so replacing it breaks them. It is therefore replaced only
-/// when it has expired or lacks a name that the operator asked for, and not when the machine's
-/// addresses change.
+/// when it is damaged, is not valid now or lacks a name that the operator asked for, and not when
+/// the machine's addresses change. The clock may be what is wrong, so a renewal keeps the key and
+/// the old certificate, which returns to use once it is valid again.
 final class SelfSignedCertificates {
   private static final Logger LOG = LoggerFactory.getLogger(SelfSignedCertificates.class);
 
@@ -52,22 +56,69 @@ final class SelfSignedCertificates {
 
   static TlsCertificate loadOrGenerate(TlsConfig config, Instant now) {
     try {
-      if (Files.exists(config.certificateFile())) {
-        var existing = TlsCertificate.read(config);
-        if (existing.expiresAt().isAfter(now) && hasNames(existing, config.names())) {
-          return existing;
-        }
-        LOG.warn(
-            "Replacing the self-signed certificate, which has expired or lacks a configured name;"
-                + " clients need the new one file={}",
-            config.certificateFile());
+      var existing = readIfIntact(config, config.certificateFile());
+      if (existing == null) {
+        generate(config, now);
+      } else if (isUsable(existing, config, now)) {
+        return existing;
+      } else {
+        renew(existing, config, now);
       }
-      generate(config, now);
     } catch (IOException | GeneralSecurityException | OperatorCreationException e) {
       throw new StartupException(
           "Cannot generate the certificate " + config.certificateFile() + ": " + e, e);
     }
     return TlsCertificate.read(config);
+  }
+
+  /// Returns null if the certificate or the key is missing or damaged, or if they do not match.
+  private static @Nullable TlsCertificate readIfIntact(TlsConfig config, Path file) {
+    if (!Files.exists(file) || !Files.exists(config.keyFile())) {
+      return null;
+    }
+    try {
+      return TlsCertificate.read(new TlsConfig(file, config.keyFile(), true, List.of()));
+    } catch (StartupException e) {
+      if (e.getCause() instanceof FileSystemException) {
+        // The files may be intact, and only lack a permission.
+        throw e;
+      }
+      LOG.warn("Ignoring an unusable self-signed certificate cause=\"{}\"", e.getMessage());
+      return null;
+    }
+  }
+
+  private static boolean isUsable(TlsCertificate certificate, TlsConfig config, Instant now)
+      throws IOException, GeneralSecurityException {
+    return certificate.findValidityProblem(now).isEmpty() && hasNames(certificate, config.names());
+  }
+
+  private static void renew(TlsCertificate existing, TlsConfig config, Instant now)
+      throws IOException, GeneralSecurityException, OperatorCreationException {
+    var file = config.certificateFile();
+    var old = existing.certificate();
+    var retired = Files.createDirectories(file.resolveSibling("retired"));
+    write(retired.resolve(old.getSerialNumber().toString(16) + ".pem"), old.getEncoded());
+    try (var candidates = Files.newDirectoryStream(retired, "*.pem")) {
+      for (var candidate : candidates) {
+        var earlier = readIfIntact(config, candidate);
+        if (earlier != null && isUsable(earlier, config, now)) {
+          write(file, earlier.certificate().getEncoded());
+          LOG.warn("Returned to an earlier self-signed certificate file={}", file);
+          return;
+        }
+      }
+    }
+    write(file, sign(new KeyPair(old.getPublicKey(), existing.privateKey()), config, now));
+    LOG.warn(
+        "Replaced the self-signed certificate, which was not valid at this time or lacked a"
+            + " configured name; clients need the new one file={}",
+        file);
+  }
+
+  private static void write(Path file, byte[] certificate) throws IOException {
+    SecretFile.write(file, TlsCertificate.toPem("CERTIFICATE", certificate));
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
   }
 
   private static boolean hasNames(TlsCertificate existing, List<String> names)
@@ -86,21 +137,21 @@ final class SelfSignedCertificates {
     var generator = KeyPairGenerator.getInstance("EC");
     generator.initialize(new ECGenParameterSpec("secp256r1"));
     var keys = generator.generateKeyPair();
-    var names = localNames();
-    config.names().forEach(name -> names.add(toGeneralName(name)));
-    var certificate = sign(keys, names, now.minus(CLOCK_SKEW_ALLOWANCE));
+    var certificate = sign(keys, config, now);
     var file = config.certificateFile();
     Files.createDirectories(file.getParent());
     Files.deleteIfExists(file);
     SecretFile.write(
         config.keyFile(), TlsCertificate.toPem("PRIVATE KEY", keys.getPrivate().getEncoded()));
-    SecretFile.write(file, TlsCertificate.toPem("CERTIFICATE", certificate));
-    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+    write(file, certificate);
     LOG.info("Generated a self-signed certificate file={}", file);
   }
 
-  private static byte[] sign(KeyPair keys, Set<GeneralName> names, Instant validFrom)
+  private static byte[] sign(KeyPair keys, TlsConfig config, Instant now)
       throws IOException, OperatorCreationException {
+    var names = localNames();
+    config.names().forEach(name -> names.add(toGeneralName(name)));
+    var validFrom = now.minus(CLOCK_SKEW_ALLOWANCE);
     var serial = new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
     // A unique subject lets a client trust the certificates of several nodes at once.
     var subject = new X500Name("O=Kintsugi, CN=Self-signed " + serial.toString(16));

@@ -21,6 +21,19 @@ class NodeRegisterIT {
     }
   }
 
+  /// A starting node would otherwise wait for years for its previous process to expire.
+  @Test
+  void nodeThatWasLastSeenInTheFutureIsNotLive() throws Exception {
+    var database = TestPostgres.freshCatalog();
+    try (var register = new NodeRegister(database);
+        var connection = database.connect();
+        var sql = connection.createStatement()) {
+      register(register, "a", "10.0.0.1:5701");
+      sql.execute("UPDATE node SET last_seen = now() + interval '10 years'");
+      assertThat(register.list().getFirst().live()).isFalse();
+    }
+  }
+
   private static List<String> register(NodeRegister register, String name, String address) {
     register.lockAndList();
     register.commit(new NodeIdentity(name, "localhost:/data", address, "1.2.3", 7, "ca"));

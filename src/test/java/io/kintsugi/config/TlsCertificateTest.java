@@ -79,4 +79,37 @@ class TlsCertificateTest {
     assertThat(certificate.findValidityProblem(now.minus(Duration.ofDays(2))).orElseThrow())
         .contains("not valid before");
   }
+
+  @Test
+  void selfSignedCertificateFollowsAWrongClockAndReturnsWithTheRightOne() throws IOException {
+    var original = selfSignedFingerprint(now);
+    var key = Files.readString(directory.resolve("key.pem"));
+    assertThat(selfSignedFingerprint(now.plus(Duration.ofDays(3650)))).isNotEqualTo(original);
+    assertThat(selfSignedFingerprint(Instant.EPOCH)).isNotEqualTo(original);
+    assertThat(selfSignedFingerprint(now)).isEqualTo(original);
+    assertThat(directory.resolve("key.pem")).hasContent(key);
+  }
+
+  @Test
+  void selfSignedCertificateFromTheFutureIsRenewed() {
+    assertThat(selfSignedFingerprint(now.plus(Duration.ofDays(3650))))
+        .isNotEqualTo(selfSignedFingerprint(now));
+  }
+
+  @Test
+  void emptySelfSignedFilesAreReplaced() throws IOException {
+    for (var name : List.of("cert.pem", "key.pem")) {
+      var before = selfSignedFingerprint(now);
+      Files.writeString(directory.resolve(name), "");
+      assertThat(selfSignedFingerprint(now)).isNotEqualTo(before);
+    }
+  }
+
+  @Test
+  void clusterCertificateIsValidWhateverTheClockShows() {
+    ClusterCertificates.issue(directory, List.of("a"));
+    var certificate = ClusterCertificates.load(directory.resolve("a")).node();
+    assertThat(certificate.findValidityProblem(Instant.EPOCH)).isEmpty();
+    assertThat(certificate.findValidityProblem(now.plus(Duration.ofDays(36_500)))).isEmpty();
+  }
 }

@@ -104,6 +104,21 @@ public final class RunningNode implements AutoCloseable {
     return registerAndAwait(new RunningNode(data, commandPrefix, all));
   }
 
+  /// Starts a node on an external database without waiting for readiness.
+  static RunningNode beginStart(Path data, String postgresUri) {
+    var flags =
+        List.of(
+            "--data",
+            data.toString(),
+            "--postgres",
+            postgresUri,
+            "--http-port",
+            "0",
+            "--s3-port",
+            "0");
+    return new RunningNode(data, List.of(), flags);
+  }
+
   /// The option does not apply to restarts.
   static RunningNode startWithJvmOption(String option, Path data) {
     installDatabase(data);

@@ -1,6 +1,7 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.sql.PgConnectionConfig;
 import java.nio.file.Files;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests SIGTERM while startup is blocked on a database lock.
+/// Tests SIGTERM while startup is waiting for the database.
 class StopWhileStartingIT {
 
   @Test
@@ -35,6 +36,20 @@ class StopWhileStartingIT {
       }
 
       assertThat(data.resolve("postgres/data/postmaster.pid")).doesNotExist();
+    }
+  }
+
+  @Test
+  @Timeout(120)
+  void waitsForAnExternalDatabaseUntilSigterm(@TempDir Path data) throws Exception {
+    try (var node = RunningNode.beginStart(data, "postgres://user:secret@127.0.0.1:1/db")) {
+      await()
+          .forever()
+          .until(() -> !node.isAlive() || node.logTail().contains("Waiting for the database"));
+      assertThat(node.isAlive()).as(node.logTail()).isTrue();
+      node.terminate();
+      assertThat(node.exitCode()).isEqualTo(143);
+      assertThat(node.logTail()).contains("refused").doesNotContain("secret");
     }
   }
 

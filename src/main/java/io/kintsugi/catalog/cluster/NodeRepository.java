@@ -17,7 +17,7 @@ import java.util.List;
 /// Maintains the register of nodes, which they enter at startup. Expiry uses PostgreSQL's clock.
 public final class NodeRepository {
   static final String IS_LIVE =
-      "(running AND last_seen > clock_timestamp() - interval '%d seconds')"
+      "(running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < %d)"
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
 
   /// Also raises the generation, which a restored database may have lowered.

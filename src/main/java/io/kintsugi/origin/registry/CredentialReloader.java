@@ -11,7 +11,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,6 +35,9 @@ public final class CredentialReloader {
   private final OriginRegistry registry;
   private final Map<String, OpenAttempt> lastAttempts = new HashMap<>();
 
+  /// The origins whose files are being examined, so that a hung mount holds only one thread.
+  private final Set<String> checking = new HashSet<>();
+
   public CredentialReloader(RuntimeEnvironment env, Vertx vertx, OriginRegistry registry) {
     this.env = env;
     this.vertx = vertx;
@@ -51,9 +56,10 @@ public final class CredentialReloader {
   private void checkAll(boolean requested) {
     for (var entry : registry.entries()) {
       var definition = entry.definition();
-      if (definition.enabled() && entry.isHostedHere()) {
+      if (definition.enabled() && entry.isHostedHere() && checking.add(definition.id())) {
         vertx
             .executeBlocking(() -> fingerprintFiles(definition), false)
+            .andThen(_ -> checking.remove(definition.id()))
             .onSuccess(fingerprints -> reopenIfNeeded(entry, fingerprints, requested));
       }
     }

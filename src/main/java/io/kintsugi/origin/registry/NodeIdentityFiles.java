@@ -1,14 +1,20 @@
 package io.kintsugi.origin.registry;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.DriverFactory;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +30,9 @@ final class NodeIdentityFiles {
 
   private final Vertx vertx;
   private final @Nullable Path nameFile;
+
+  /// The latest read of each marker. One that hangs is shared, so that it holds only one thread.
+  private final Map<Path, Future<Buffer>> markerReads = new HashMap<>();
 
   NodeIdentityFiles(Vertx vertx, @Nullable String dataDirectory) {
     this.vertx = vertx;
@@ -61,10 +70,15 @@ final class NodeIdentityFiles {
   /// is not authenticated here, but when the origin starts.
   Future<Optional<String>> readMarkerId(OriginDefinition disk) {
     var marker = Path.of(DriverFactory.location(disk), OriginMarker.FILE_NAME);
-    return vertx
-        .fileSystem()
-        .readFile(marker.toString())
-        .timeout(MARKER_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+    var read = markerReads.get(marker);
+    if (read == null || read.isComplete()) {
+      read =
+          vertx
+              .executeBlocking(() -> Buffer.buffer(Files.readAllBytes(marker)), false)
+              .map(content -> requireNonNull(content));
+      markerReads.put(marker, read);
+    }
+    return read.timeout(MARKER_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .map(content -> Optional.ofNullable(new JsonObject(content).getString("origin_id")))
         .otherwise(Optional.empty());
   }

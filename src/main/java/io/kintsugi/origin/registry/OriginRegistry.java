@@ -44,6 +44,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -57,6 +58,9 @@ import org.slf4j.LoggerFactory;
 /// [OriginDirectory] assigns the owners.
 public final class OriginRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(OriginRegistry.class);
+
+  /// Opening a driver reads its credential files, which may be on a hung mount.
+  private static final long OPEN_TIMEOUT_SECONDS = 60;
 
   /// Creates the host verticle of one origin.
   public interface HostFactory {
@@ -193,6 +197,7 @@ public final class OriginRegistry {
               return Optional.of(driver);
             },
             false)
+        .timeout(OPEN_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
