@@ -53,6 +53,10 @@ components:
         phase:
           type: string
           enum: [reading, loading, replaying, importing, finishing, done, failed]
+        phase_completed:
+          type: integer
+          description: Journal bytes, snapshot records, changes or origins that the phase has done
+        phase_total: {type: integer, description: The same for the whole phase; 0 if unknown}
         from_seq:
           type: integer
           description: Last sequence number in the catalog before the rebuild
@@ -86,8 +90,8 @@ components:
         ended: {type: [string, "null"], format: date-time}
         error: {type: [string, "null"], description: Why the rebuild failed}
       required:
-        [dry_run, phase, from_seq, to_seq, seq, snapshot_seq, sources, gaps, refused, uncertain,
-         not_imported, counts, started, ended, error]
+        [dry_run, phase, phase_completed, phase_total, from_seq, to_seq, seq, snapshot_seq, sources,
+         gaps, refused, uncertain, not_imported, counts, started, ended, error]
       additionalProperties: false
 
     RebuildRequest:

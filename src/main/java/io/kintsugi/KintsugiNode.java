@@ -26,6 +26,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
@@ -65,13 +66,16 @@ import org.slf4j.LoggerFactory;
 
 /// Manages a node's lifecycle: starts PostgreSQL, Vert.x and the verticles in that order, and stops
 /// them in reverse.
-final class KintsugiNode {
+public final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
   private static final Duration SLOW_START_WARNING_INTERVAL = Duration.ofSeconds(90);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(8);
 
   private static final List<String> CLUSTER_VERTICLES =
       List.of("catalog", "origin", "policy", "member");
+
+  /// What a catalog rebuild needs. None of these opens a listener.
+  private static final List<String> OFFLINE_VERTICLES = List.of("catalog", "origin", "journal");
 
   private record Deployment(String name, String id) {}
 
@@ -85,6 +89,7 @@ final class KintsugiNode {
   private final NodeMembership membership;
   private final Vertx vertx;
   private boolean journalEnabled;
+  private boolean offline;
   private volatile ShutdownConfig shutdown;
   private volatile @Nullable TlsCertificate presentedCertificate;
   private final Deque<Deployment> deployments = new ArrayDeque<>();
@@ -111,6 +116,16 @@ final class KintsugiNode {
   ///
   /// @param cancelled aborts the startup when it completes
   static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
+    return start(config, cancelled, /* offline= */ false);
+  }
+
+  /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
+  /// origin is initialized or written to.
+  public static KintsugiNode startOffline(NodeConfig config, Future<Void> cancelled) {
+    return start(config, cancelled, /* offline= */ true);
+  }
+
+  private static KintsugiNode start(NodeConfig config, Future<Void> cancelled, boolean offline) {
     var deploymentConfig = VerticleDeploymentConfig.read(config.verticlesFile());
     requireClusterVerticles(config, deploymentConfig);
     createDataDirectory(config.dataDir());
@@ -143,6 +158,11 @@ final class KintsugiNode {
           membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());
       node = new KintsugiNode(config, lock, postgres, membership, vertx);
       membership.checkPeers(vertx);
+      node.offline = offline;
+      if (offline) {
+        node.deployAll(deploymentConfig.restrictTo(OFFLINE_VERTICLES), cancelled);
+        return node;
+      }
       node.enableTls();
       node.deployAll(deploymentConfig, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
@@ -187,6 +207,10 @@ final class KintsugiNode {
 
   private static Path keyFile(NodeConfig config) {
     return config.clusterKeyFile();
+  }
+
+  public MessageBus bus() {
+    return VertxEnvironment.of(vertx, new JsonObject()).bus();
   }
 
   private void enableTls() {
@@ -413,6 +437,7 @@ final class KintsugiNode {
     json.put("node", config.node())
         .put("mode", config.mode().label())
         .put("processInstanceId", processInstanceId)
+        .put("offline", offline)
         .put("trustedProxies", new JsonArray(config.trustedProxies()))
         .put("version", BuildVersion.TEXT);
     switch (entry.name()) {
@@ -579,7 +604,7 @@ final class KintsugiNode {
   }
 
   /// Stops the gateways first and the database last. Each step has a timeout.
-  void stop() {
+  public void stop() {
     while (!deployments.isEmpty()) {
       var deployment = deployments.pop();
       if (deployment.name().equals("catalog")) {

@@ -17,6 +17,7 @@ public final class NodeCommands {
     var descriptions = new LinkedHashMap<String, String>();
     descriptions.put("dev", "Runs a development node with an embedded database.");
     descriptions.put("serve", "Runs a production node with TLS and access control.");
+    descriptions.put("recover", "Restores a lost node from its disks and the cluster key.");
     descriptions.put(CONFIG_CHECK, "Validates the settings of serve without starting a node.");
     descriptions.put("certs", "Issues the certificates of cluster nodes.");
     descriptions.put("control", "Runs a standalone analytics control process.");
@@ -30,6 +31,7 @@ public final class NodeCommands {
         switch (name) {
           case "dev" -> new NodeOptions();
           case "serve", CONFIG_CHECK -> new ServeOptions();
+          case "recover" -> new RecoverOptions();
           case "certs" -> new CertsCommand();
           case "control", "worker" -> new AnalyticsOptions();
           default -> throw new IllegalArgumentException("Unknown command " + name);

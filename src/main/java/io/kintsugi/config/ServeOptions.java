@@ -11,14 +11,14 @@ import picocli.CommandLine.Parameters;
 /// Command-line options of `kintsugi serve` and `kintsugi config check`: those of `dev`, with
 /// production defaults, plus the disks.
 @Command
-public final class ServeOptions extends NodeOptions {
+public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
   private static final int MAX_ID_LENGTH = 63;
 
   @Parameters(
       paramLabel = "[ID=]DIRECTORY",
       description =
-          "One directory per disk, empty on first use (KINTSUGI_DISKS, comma-separated). The origin"
-              + " id is derived from the path unless given.")
+          "One directory per disk, in any order (KINTSUGI_DISKS, comma-separated). A new disk is"
+              + " empty, and its origin id is derived from the path unless given.")
   private List<String> disks = new ArrayList<>();
 
   @Override
@@ -28,14 +28,27 @@ public final class ServeOptions extends NodeOptions {
 
   @Override
   List<TomlConfig.OriginTable> diskTables(Map<String, String> env) {
-    var arguments =
-        disks.isEmpty() ? ListenerOptions.resolveList(null, env, "DISKS", List.of()) : disks;
-    return arguments.stream().map(ServeOptions::toTable).toList();
+    return diskArguments(env).stream().map(ServeOptions::toTable).toList();
+  }
+
+  /// Returns the disks that are given outside the configuration file, as they were written.
+  public List<String> diskArguments(Map<String, String> env) {
+    return disks.isEmpty() ? ListenerOptions.resolveList(null, env, "DISKS", List.of()) : disks;
+  }
+
+  public static Path pathOf(String diskArgument) {
+    return Path.of(diskArgument.substring(idSeparator(diskArgument) + 1))
+        .toAbsolutePath()
+        .normalize();
+  }
+
+  private static int idSeparator(String argument) {
+    return argument.matches("[^/]+=.+") ? argument.indexOf('=') : -1;
   }
 
   private static TomlConfig.OriginTable toTable(String argument) {
-    int separator = argument.matches("[^/]+=.+") ? argument.indexOf('=') : -1;
-    var path = Path.of(argument.substring(separator + 1)).toAbsolutePath().normalize();
+    int separator = idSeparator(argument);
+    var path = pathOf(argument);
     var table = new TomlConfig.OriginTable();
     table.id = separator < 0 ? originId(path) : argument.substring(0, separator);
     table.set("path", path);

@@ -74,6 +74,11 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     entries = List.copyOf(entries);
   }
 
+  public VerticleDeploymentConfig restrictTo(List<String> names) {
+    return new VerticleDeploymentConfig(
+        entries.stream().filter(entry -> names.contains(entry.name())).toList());
+  }
+
   public static VerticleDeploymentConfig read(Path file) {
     try {
       return fromDocument(file, MAPPER.readValue(Files.readString(file), Document.class));

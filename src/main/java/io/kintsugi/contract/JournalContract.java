@@ -101,6 +101,14 @@ public final class JournalContract {
     FAILED
   }
 
+  /// How far the current phase of a rebuild has come, in journal bytes, snapshot records, changes
+  /// or searched origins.
+  ///
+  /// @param total 0 if the phase has nothing to count
+  public record RebuildProgress(long completed, long total) {
+    public static final RebuildProgress NONE = new RebuildProgress(0, 0);
+  }
+
   /// Progress and result of a catalog rebuild.
   ///
   /// @param fromSeq the catalog's last change before the rebuild
@@ -117,6 +125,7 @@ public final class JournalContract {
   public record RebuildView(
       boolean dryRun,
       RebuildPhase phase,
+      RebuildProgress progress,
       long fromSeq,
       long toSeq,
       long seq,

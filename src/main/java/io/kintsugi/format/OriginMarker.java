@@ -74,6 +74,14 @@ public record OriginMarker(
     }
   }
 
+  /// Like [#decode], for a caller that does not know the cluster yet. Never returns `Foreign`.
+  public static Decoded decodeAnyCluster(byte[] source, KeyRing keys) {
+    var claimed = decode(source, "", keys);
+    return claimed instanceof Decoded.Foreign(var marker)
+        ? decode(source, marker.clusterId(), keys)
+        : claimed;
+  }
+
   private static Decoded read(byte[] source, String localClusterId, @Nullable KeyRing keys)
       throws CanonicalJsonReader.MalformedJsonException {
     var json = new CanonicalJsonReader(source, 0, source.length);

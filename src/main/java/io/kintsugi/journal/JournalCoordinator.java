@@ -72,6 +72,7 @@ final class JournalCoordinator {
   private final RuntimeEnvironment env;
   private final long epoch;
   private final KeyRing keys;
+  private final boolean offline;
   private final JournalDivergenceDetector divergenceDetector;
   private final JournalReplicator replicator;
   private final JournalMaintenance maintenance;
@@ -91,7 +92,9 @@ final class JournalCoordinator {
   private boolean verdictReached;
   private boolean originsChanged;
 
-  JournalCoordinator(RuntimeEnvironment env, long epoch, KeyRing keys, long snapshotBytes) {
+  JournalCoordinator(
+      RuntimeEnvironment env, long epoch, KeyRing keys, long snapshotBytes, boolean offline) {
+    this.offline = offline;
     this.epoch = epoch;
     this.env = env;
     this.keys = keys;
@@ -160,6 +163,9 @@ final class JournalCoordinator {
   private Future<?> applyResult(
       JournalState catalog, JournalInventory inventory, CatalogConsistencyResult result) {
     consistency = result;
+    if (offline && result.isConsistent()) {
+      return Future.succeededFuture();
+    }
     uncheckedOrigins =
         result.isConsistent() && catalog.seq() > 0
             ? findUncheckedOrigins(catalog, inventory)

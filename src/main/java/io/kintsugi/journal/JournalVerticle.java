@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// One node runs the journal at a time. The catalogs of the others follow its verdict.
 ///
 /// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
-/// between snapshots, and `maintenanceMillis` is the maintenance interval.
+/// between snapshots, and `maintenanceMillis` is the maintenance interval. With `offline`, the
+/// journal only compares and rebuilds: the catalog stays fenced and nothing is replicated.
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -56,8 +57,13 @@ public final class JournalVerticle extends VerticleBase {
           runner = started;
           return started
               .start()
-              .compose(_ -> started.isActive() ? Future.succeededFuture() : awaitVerdict(env));
+              .compose(_ ->
+                  started.isActive() || isOffline() ? Future.succeededFuture() : awaitVerdict(env));
         });
+  }
+
+  private boolean isOffline() {
+    return config().getBoolean("offline", false);
   }
 
   private static Future<Void> awaitVerdict(RuntimeEnvironment env) {
@@ -79,7 +85,11 @@ public final class JournalVerticle extends VerticleBase {
   private Future<?> startJournal(LeaseTerm env, KeyRing keys) {
     var coordinator =
         new JournalCoordinator(
-            env, env.epoch(), keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
+            env,
+            env.epoch(),
+            keys,
+            config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES),
+            isOffline());
     env.onEnd(coordinator::stop);
     var bus = env.bus();
     bus.handle(JournalContract.SYNC, coordinator::sync);
@@ -88,13 +98,20 @@ public final class JournalVerticle extends VerticleBase {
     bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
     bus.handle(JournalContract.GET_VERDICT, coordinator::verdict);
     bus.handle(JournalContract.STATUS, coordinator::status);
+    if (!isOffline()) {
+      scheduleReplication(env, coordinator);
+    }
+    return bus.registered().compose(_ -> coordinator.start());
+  }
+
+  private void scheduleReplication(LeaseTerm env, JournalCoordinator coordinator) {
+    var bus = env.bus();
     bus.subscribe(CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
     env.every(POLL_INTERVAL, coordinator::poll);
     var maintenanceInterval =
         Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
     coordinator.scheduleMaintenance(maintenanceInterval);
-    return bus.registered().compose(_ -> coordinator.start());
   }
 
   @Override

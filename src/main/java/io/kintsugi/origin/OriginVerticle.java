@@ -110,7 +110,7 @@ public final class OriginVerticle extends VerticleBase {
             },
             onStateChanged);
     originRegistry = registry;
-    var directory = new OriginDirectory(env, vertx, config(), registry, onStateChanged);
+    var directory = new OriginDirectory(env, vertx, config(), keys, registry, onStateChanged);
     originDirectory = directory;
     return directory
         .start(originConfig.origins())

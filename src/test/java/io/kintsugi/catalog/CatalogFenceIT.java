@@ -35,6 +35,7 @@ class CatalogFenceIT {
           "LOAD_SNAPSHOT",
           "REPLAY_CHANGES",
           "FIND_UNKNOWN_WRITES",
+          "COUNT_UNREADABLE",
           "FIND_PACKS_WITH_GAPS",
           "IMPORT_VERSION",
           "FINISH_REBUILD",

@@ -2,6 +2,7 @@ package io.kintsugi.node;
 
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.recover.RecoverCommand;
 import io.kintsugi.sql.TestPostgres;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -146,8 +147,23 @@ public final class RunningNode implements AutoCloseable {
 
   static ExitResult runExpectingFailure(
       Path workDirectory, List<String> commandPrefix, String... flags) throws Exception {
+    return runToExit(workDirectory, commandPrefix, command(List.of(flags)));
+  }
+
+  /// Runs `kintsugi recover`.
+  static ExitResult recover(Path data, List<String> flags, String... jvmOptions) throws Exception {
+    var all = new ArrayList<>(List.of("recover", "--data", data.toString()));
+    all.addAll(flags);
+    if (!all.contains("--postgres")) {
+      installDatabase(data);
+    }
+    return runToExit(Files.createDirectories(data), List.of(), command(all, jvmOptions));
+  }
+
+  private static ExitResult runToExit(
+      Path workDirectory, List<String> commandPrefix, List<String> command) throws Exception {
     var args = new ArrayList<>(commandPrefix);
-    args.addAll(command(List.of(flags)));
+    args.addAll(command);
     var builder = new ProcessBuilder(args).redirectErrorStream(true);
     builder.directory(workDirectory.toFile());
     isolateEnvironment(builder);
@@ -178,14 +194,14 @@ public final class RunningNode implements AutoCloseable {
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));
     command.addAll(NodeClassPath.jvmArgs());
-    command.add("io.kintsugi.Main");
+    command.add(flags.contains("recover") ? RecoverCommand.class.getName() : "io.kintsugi.Main");
     if (flags.contains("serve")) {
       command.add("serve");
     }
     if (!flags.contains("--verticles")) {
       command.addAll(List.of("--verticles", WithoutAnalytics.VERTICLES.toString()));
     }
-    flags.stream().filter(flag -> !flag.equals("serve")).forEach(command::add);
+    flags.stream().filter(flag -> !flag.matches("serve|recover")).forEach(command::add);
     return command;
   }
 

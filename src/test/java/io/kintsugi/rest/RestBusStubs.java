@@ -16,6 +16,7 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildPhase;
+import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.LogLevels;
@@ -290,6 +291,7 @@ public final class RestBusStubs {
         new RebuildView(
             false,
             RebuildPhase.DONE,
+            RebuildProgress.NONE,
             0,
             42,
             42,

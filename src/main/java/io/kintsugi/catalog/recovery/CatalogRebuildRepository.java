@@ -7,10 +7,12 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CountUnreadable;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindPacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
@@ -23,6 +25,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.PacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
+import io.kintsugi.contract.catalog.CatalogJournalContract.UnreadableCount;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -113,6 +116,18 @@ public final class CatalogRebuildRepository {
   private static final String REFERENCED_PACK_BYTES =
       "SELECT container, sum((length + 63) / 64 * 64)::bigint FROM location"
           + " WHERE origin_id = $1 AND container = ANY($2::text[]) GROUP BY container";
+
+  private static final String COUNT_UNREADABLE =
+      """
+      SELECT count(DISTINCT s.owner_id) FROM segment s
+        JOIN version v ON v.version_id = s.owner_id AND v.deleted_seq IS NULL
+        LEFT JOIN (SELECT l.write_id, count(DISTINCT l.shard_index) AS shards
+                     FROM location l JOIN origin o USING (origin_id)
+                    WHERE NOT l.origin_id = ANY($1::text[]) AND %s
+                    GROUP BY l.write_id) available USING (write_id)
+       WHERE s.live AND s.size_bytes > 0 AND coalesce(available.shards, 0) < s.k
+      """
+          .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
   private static final List<String> COUNTED_TABLES =
       List.of("bucket", "object", "version", "segment", "location", "part", "policy", "origin");
@@ -222,6 +237,11 @@ public final class CatalogRebuildRepository {
                   .map(PackFile::pack)
                   .toList());
         });
+  }
+
+  public Future<UnreadableCount> countUnreadable(CountUnreadable request) {
+    return db.query(COUNT_UNREADABLE, (Object) request.missingOriginIds().toArray(String[]::new))
+        .map(rows -> new UnreadableCount(rows.iterator().next().getLong(0)));
   }
 
   public Future<ImportResult> importVersion(ImportVersion request) {

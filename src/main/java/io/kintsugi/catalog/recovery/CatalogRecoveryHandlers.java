@@ -33,6 +33,8 @@ public final class CatalogRecoveryHandlers {
         CatalogJournalContract.FIND_UNKNOWN_WRITES, IGNORE_FENCE, rebuild::findUnknownWrites);
     dispatcher.handle(
         CatalogJournalContract.FIND_PACKS_WITH_GAPS, IGNORE_FENCE, rebuild::findPacksWithGaps);
+    dispatcher.handle(
+        CatalogJournalContract.COUNT_UNREADABLE, IGNORE_FENCE, rebuild::countUnreadable);
     dispatcher.handle(CatalogJournalContract.IMPORT_VERSION, IGNORE_FENCE, rebuild::importVersion);
     dispatcher.handle(CatalogJournalContract.FINISH_REBUILD, IGNORE_FENCE, rebuild::finish);
   }

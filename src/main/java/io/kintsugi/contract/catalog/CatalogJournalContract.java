@@ -72,6 +72,14 @@ public final class CatalogJournalContract {
       new RpcMethod<>(
           "catalog.call.find-unknown-writes.v1", FindUnknownWrites.class, UnknownWrites.class);
 
+  /// Counts the object versions that have too few shards without the given origins.
+  public static final RpcMethod<CountUnreadable, UnreadableCount> COUNT_UNREADABLE =
+      new RpcMethod<>(
+          "catalog.call.count-unreadable.v1",
+          CountUnreadable.class,
+          UnreadableCount.class,
+          600_000);
+
   /// Finds the packs that may contain shards unknown to the catalog.
   public static final RpcMethod<FindPacksWithGaps, PacksWithGaps> FIND_PACKS_WITH_GAPS =
       new RpcMethod<>(
@@ -201,6 +209,14 @@ public final class CatalogJournalContract {
       writeIds = List.copyOf(writeIds);
     }
   }
+
+  public record CountUnreadable(List<String> missingOriginIds) {
+    public CountUnreadable {
+      missingOriginIds = List.copyOf(missingOriginIds);
+    }
+  }
+
+  public record UnreadableCount(long versions) {}
 
   public record UnknownWrites(List<String> writeIds) {
     public UnknownWrites {

@@ -1,6 +1,7 @@
 package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.JournalContract.RebuildPhase;
+import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -68,6 +69,8 @@ public final class CatalogRebuilder {
   private final List<String> adopted = new ArrayList<>();
   private final List<String> notAdopted = new ArrayList<>();
   private RebuildPhase phase = RebuildPhase.READING;
+  private Supplier<RebuildProgress> progress = () -> RebuildProgress.NONE;
+  private int loadedRecords;
   private @Nullable JournalInventory loadedInventory;
   private @Nullable CatalogRebuildPlan chosenPlan;
   private String clusterId = "";
@@ -128,9 +131,29 @@ public final class CatalogRebuilder {
         });
   }
 
+  private void enterPhase(RebuildPhase next, Supplier<RebuildProgress> nextProgress) {
+    phase = next;
+    progress = nextProgress;
+  }
+
+  private void enterLoading(CatalogRebuildPlan plan) {
+    loadedRecords = 0;
+    int total = plan.snapshotRecords().size();
+    enterPhase(RebuildPhase.LOADING, () -> new RebuildProgress(loadedRecords, total));
+  }
+
+  private void enterReplaying(CatalogRebuildPlan plan) {
+    long startSeq = seq;
+    enterPhase(
+        RebuildPhase.REPLAYING,
+        () -> new RebuildProgress(seq - startSeq, Math.max(seq, plan.lastSeq()) - startSeq));
+  }
+
   /// Reads the journals, and repeats that for as long as they lead to further origins.
   private Future<Void> loadInventory() {
-    return new JournalInventoryLoader(env, keys, true)
+    var loader = new JournalInventoryLoader(env, keys, true);
+    enterPhase(RebuildPhase.READING, loader::progress);
+    return loader
         .load()
         .compose(inventory -> {
           loadedInventory = inventory;
@@ -180,10 +203,10 @@ public final class CatalogRebuilder {
     if (!request.acceptGap()) {
       throw KintsugiException.of(
           FailureCode.CONFLICT,
-          "Cannot rebuild: "
+          "Cannot rebuild: the journal is incomplete, because "
               + risk
-              + ". Mount the missing origins or add them to the configuration file. If they are"
-              + " lost, use --accept-gap.",
+              + ". Mount the missing origins and add them to the command or the configuration"
+              + " file. If they are lost, use --accept-gap.",
           FailureReason.JOURNAL_GAP);
     }
     acceptedRisks.add(risk);
@@ -220,9 +243,15 @@ public final class CatalogRebuilder {
 
   /// Reads and counts every record without changing the catalog.
   private Future<Void> dryRun(CatalogRebuildPlan plan) {
+    enterLoading(plan);
     return SequentialFutures.forEach(
             plan.snapshotRecords(),
-            record -> reader.readRows(record).onSuccess(dryRunCounter::addRows))
+            record ->
+                reader
+                    .readRows(record)
+                    .onSuccess(dryRunCounter::addRows)
+                    .onSuccess(_ -> loadedRecords++))
+        .andThen(_ -> enterReplaying(plan))
         .compose(_ ->
             SequentialFutures.forEach(
                 plan.replayPath(),
@@ -244,7 +273,7 @@ public final class CatalogRebuilder {
         .request(CatalogJournalContract.BEGIN_REBUILD, begin)
         .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
-          phase = RebuildPhase.REPLAYING;
+          enterReplaying(plan);
           return SequentialFutures.forEach(plan.replayPath(), this::replay);
         })
         .compose(_ -> membershipStore.loadFromCatalog())
@@ -268,11 +297,12 @@ public final class CatalogRebuilder {
                 ? Future.succeededFuture()
                 : membershipStore.publish(membership, _ -> {}))
         .compose(_ -> {
-          phase = RebuildPhase.IMPORTING;
-          return new UnjournaledVersionFinder(env, epoch, keys).adopt(adopted, notAdopted);
+          var finder = new UnjournaledVersionFinder(env, epoch, keys);
+          enterPhase(RebuildPhase.IMPORTING, finder::progress);
+          return finder.adopt(adopted, notAdopted);
         })
         .compose(_ -> {
-          phase = RebuildPhase.FINISHING;
+          enterPhase(RebuildPhase.FINISHING, () -> RebuildProgress.NONE);
           return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(epoch));
         })
         .map(contents -> {
@@ -287,9 +317,14 @@ public final class CatalogRebuilder {
     if (records.isEmpty()) {
       return Future.succeededFuture();
     }
-    phase = RebuildPhase.LOADING;
+    enterLoading(plan);
     return SequentialFutures.forEach(
-            records, record -> reader.readRows(record).compose(rows -> loadRows(rows, null)))
+            records,
+            record ->
+                reader
+                    .readRows(record)
+                    .compose(rows -> loadRows(rows, null))
+                    .onSuccess(_ -> loadedRecords++))
         .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))
         .onSuccess(_ -> seq = plan.snapshotSeq())
         .mapEmpty();
@@ -348,6 +383,7 @@ public final class CatalogRebuilder {
     return new RebuildView(
         request.dryRun(),
         phase,
+        progress.get(),
         fromSeq,
         plan == null ? 0 : plan.lastSeq(),
         seq,

@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -29,6 +30,8 @@ public final class JournalInventoryLoader {
   private final KeyRing keys;
   private final boolean verifySnapshots;
   private final List<String> rejections = new ArrayList<>();
+  private long listedBytes;
+  private long scannedBytes;
 
   public JournalInventoryLoader(RuntimeEnvironment env, KeyRing keys, boolean verifySnapshots) {
     this.env = env;
@@ -45,6 +48,10 @@ public final class JournalInventoryLoader {
               .map(_ ->
                   new JournalInventory(journals.stream().map(Future::result).toList(), rejections));
         });
+  }
+
+  RebuildProgress progress() {
+    return new RebuildProgress(scannedBytes, listedBytes);
   }
 
   private Future<OriginJournal> loadOrigin(OriginState origin) {
@@ -72,10 +79,12 @@ public final class JournalInventoryLoader {
     var scanners = new ArrayList<JournalFileScanner>();
     Future<?> done = Future.succeededFuture();
     for (var file : files.files()) {
+      listedBytes += file.sizeBytes();
       done =
           done.compose(_ ->
               scanFile(origin, clusterId, file)
                   .onSuccess(scanners::add)
+                  .onComplete(_ -> scannedBytes += file.sizeBytes())
                   .recover(JournalInventoryLoader::ignoreNotFound));
     }
     return done.map(_ -> toJournal(origin, files, scanners));

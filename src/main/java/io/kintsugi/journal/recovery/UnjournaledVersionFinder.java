@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.origin.OriginContract;
@@ -37,6 +38,8 @@ final class UnjournaledVersionFinder {
   private final Map<String, List<StoredShard>> unknownWrites = new TreeMap<>();
   private final Map<String, List<VerifiedShard>> versions = new TreeMap<>();
   private int unfinished;
+  private int searchedOrigins;
+  private int usableOrigins;
 
   UnjournaledVersionFinder(RuntimeEnvironment env, long epoch, KeyRing keys) {
     this.epoch = epoch;
@@ -51,7 +54,9 @@ final class UnjournaledVersionFinder {
           var usable =
               list.origins().stream().filter(UnjournaledVersionFinder::hasValidMarker).toList();
           var ids = usable.stream().map(OriginState::id).toList();
-          return SequentialFutures.forEach(usable, this::searchOrigin)
+          usableOrigins = usable.size();
+          return SequentialFutures.forEach(
+                  usable, origin -> searchOrigin(origin).onComplete(_ -> searchedOrigins++))
               .compose(_ ->
                   SequentialFutures.forEach(List.copyOf(unknownWrites.values()), this::verifyWrite))
               .compose(_ ->
@@ -63,6 +68,10 @@ final class UnjournaledVersionFinder {
             rejected.add(unfinished + " incomplete writes");
           }
         });
+  }
+
+  RebuildProgress progress() {
+    return new RebuildProgress(searchedOrigins, usableOrigins);
   }
 
   private static boolean hasValidMarker(OriginState origin) {

@@ -12,7 +12,8 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.PeerEvent;
-import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.origin.registry.DiskIdentifier.Identified;
 import io.kintsugi.origin.registry.OriginRegistry.ConfiguredOrigins;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -22,6 +23,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,6 +56,7 @@ public final class OriginDirectory {
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
   private final NodeIdentityFiles files;
+  private final DiskIdentifier diskIdentifier;
   private final boolean clustered;
   private final @Nullable String zone;
   private final Runnable onStateChanged;
@@ -85,17 +88,22 @@ public final class OriginDirectory {
 
   private record PeerReport(OriginOwner owner, long expiresAtNanos) {}
 
-  /// @param config the verticle's configuration, with the optional keys `dataDir` and `zone`
+  /// @param config the verticle's configuration, with the optional keys `dataDir`, `zone` and
+  ///   `offline`
   public OriginDirectory(
       RuntimeEnvironment env,
       Vertx vertx,
       JsonObject config,
+      KeyRing keys,
       OriginRegistry registry,
       Runnable onStateChanged) {
     this.env = env;
     this.registry = registry;
     this.onStateChanged = onStateChanged;
     files = new NodeIdentityFiles(vertx, config.getString("dataDir"));
+    diskIdentifier =
+        new DiskIdentifier(
+            env, vertx, keys, config.getString("dataDir"), config.getBoolean("offline", false));
     clustered = config.getBoolean("clustered", env.bus().isClustered());
     zone = config.getString("zone");
   }
@@ -205,34 +213,37 @@ public final class OriginDirectory {
         .mapEmpty();
   }
 
-  /// @param configuredIds the ids in the file, by origin id
-  private record ValidatedFile(Map<String, String> configuredIds, ConfiguredOrigins origins) {}
+  private record ValidatedFile(Identified disks, ConfiguredOrigins origins) {}
 
   /// Checks a configuration file against the directory and the catalog, without changing anything.
   private Future<ValidatedFile> validate(
       List<OriginDefinition> fromConfigFile, List<OriginOwner> owners) {
     var ids = fromConfigFile.stream().map(OriginDefinition::id).collect(Collectors.toSet());
-    var idsInFile = new HashMap<String, String>();
     var resolved =
-        fromConfigFile.stream()
-            .map(definition ->
-                resolveId(definition, ids, owners)
-                    .map(id -> {
-                      idsInFile.put(id, definition.id());
-                      return DriverFactory.validateAndNormalize(definition.withId(id));
-                    }))
-            .toList();
+        fromConfigFile.stream().map(definition -> resolveId(definition, ids, owners)).toList();
     var ownIds = originIds(owners, this::isOwn);
     var peerIds = originIds(owners, owner -> !isOwn(owner));
     return Future.all(resolved)
-        .compose(_ -> {
-          var configured = resolved.stream().map(Future::result).toList();
+        .compose(_ -> identify(fromConfigFile, resolved))
+        .compose(identified -> {
+          var configured = identified.definitions();
           requireUnclaimed(configured, owners);
           return UnconfiguredOriginCheck.run(
                   env, configured, id -> clustered ? ownIds.contains(id) : !peerIds.contains(id))
-              .compose(_ -> registry.validate(configured, peerIds));
-        })
-        .map(origins -> new ValidatedFile(idsInFile, origins));
+              .compose(_ -> registry.validate(configured, peerIds))
+              .map(origins -> new ValidatedFile(identified, origins));
+        });
+  }
+
+  private Future<Identified> identify(
+      List<OriginDefinition> fromConfigFile, List<Future<String>> resolvedIds) {
+    var ids = new LinkedHashMap<String, String>();
+    for (int i = 0; i < resolvedIds.size(); i++) {
+      ids.put(fromConfigFile.get(i).id(), resolvedIds.get(i).result());
+    }
+    return clustered
+        ? Future.succeededFuture(DiskIdentifier.apply(fromConfigFile, ids, Map.of()))
+        : diskIdentifier.identify(fromConfigFile, ids);
   }
 
   private static Set<String> originIds(List<OriginOwner> owners, Predicate<OriginOwner> filter) {
@@ -246,7 +257,8 @@ public final class OriginDirectory {
 
   private void useConfiguredIds(ValidatedFile file) {
     configuredIds.clear();
-    configuredIds.putAll(file.configuredIds());
+    configuredIds.putAll(file.disks().configuredIds());
+    registry.useFoundPaths(file.disks().foundPaths());
   }
 
   private Future<String> resolveId(

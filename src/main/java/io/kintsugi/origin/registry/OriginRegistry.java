@@ -83,6 +83,7 @@ public final class OriginRegistry {
   private final Set<String> configuredIds = new HashSet<>();
   private final OriginLocationGuard guard;
   private List<OriginDefinition> configuredDefinitions = List.of();
+  private Map<String, String> foundPaths = Map.of();
 
   /// A copy for the I/O threads, on which drivers check their roots.
   private volatile KnownOrigins knownOrigins = new KnownOrigins(List.of(), List.of());
@@ -245,7 +246,7 @@ public final class OriginRegistry {
   Future<Void> load(ConfiguredOrigins configured) {
     return applyConfigured(configured)
         .map(_ -> {
-          configured.stored().rows().forEach(this::applyStored);
+          configured.stored().rows().forEach(row -> applyStored(resolvePath(row)));
           configured.stored().drains().forEach(this::applyStored);
           return null;
         });
@@ -410,7 +411,16 @@ public final class OriginRegistry {
 
   private DefinitionRow resolvePath(DefinitionRow row) {
     var definition = OriginDefinitionMerger.resolve(row.definition(), config.getString("dataDir"));
-    return new DefinitionRow(definition, row.wrappedSecrets(), row.version());
+    var foundPath = foundPaths.get(definition.id());
+    return new DefinitionRow(
+        foundPath == null ? definition : OriginDefinitionMerger.withPath(definition, foundPath),
+        row.wrappedSecrets(),
+        row.version());
+  }
+
+  /// Sets the paths at which disks were found, by origin id. They replace the stored paths.
+  void useFoundPaths(Map<String, String> paths) {
+    foundPaths = paths;
   }
 
   /// Stores a runtime definition by compare-and-set and returns its new version.

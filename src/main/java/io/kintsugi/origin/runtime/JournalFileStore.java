@@ -327,13 +327,7 @@ public final class JournalFileStore {
       }
       throw e;
     }
-    // Decode once to learn the cluster id, and again to verify the marker against it.
-    var claimedClusterId =
-        OriginMarker.decode(bytes, "", origin.keys())
-                instanceof OriginMarker.Decoded.Foreign(var marker)
-            ? marker.clusterId()
-            : "";
-    return OriginMarker.decode(bytes, claimedClusterId, origin.keys())
+    return OriginMarker.decodeAnyCluster(bytes, origin.keys())
             instanceof OriginMarker.Decoded.Authentic(var verified)
         ? verified
         : null;

@@ -63,12 +63,14 @@ public final class CatalogResource {
         .put("rebuild", rebuild == null ? null : toJson(rebuild));
   }
 
-  private static JsonObject toJson(RebuildView rebuild) {
+  public static JsonObject toJson(RebuildView rebuild) {
     var counts = new JsonObject(new TreeMap<>(rebuild.counts()));
     var ended = rebuild.ended();
     return new JsonObject()
         .put("dry_run", rebuild.dryRun())
         .put("phase", rebuild.phase().label())
+        .put("phase_completed", rebuild.progress().completed())
+        .put("phase_total", rebuild.progress().total())
         .put("from_seq", rebuild.fromSeq())
         .put("to_seq", rebuild.toSeq())
         .put("seq", rebuild.seq())

@@ -1,0 +1,101 @@
+package io.kintsugi.recover;
+
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.format.JournalFileName;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.journal.PoolMembership;
+import io.kintsugi.recover.DiskSurvey.Content;
+import java.io.File;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Reads a local disk's identity and signs of its use, without a database. Blocks, and never
+/// writes.
+final class DiskReader {
+  private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
+
+  private DiskReader() {}
+
+  static Content read(Path root, KeyRing keys) {
+    var driver = new LocalDriver(root);
+    try {
+      var bytes = driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
+      return switch (OriginMarker.decodeAnyCluster(bytes, keys)) {
+        case OriginMarker.Decoded.Authentic(var marker) ->
+            new Content.Verified(marker, readMembership(driver, marker, keys));
+        case OriginMarker.Decoded.WrongKey(var marker) -> new Content.OtherKey(marker);
+        case OriginMarker.Decoded.Foreign(var marker) -> new Content.OtherKey(marker);
+        case OriginMarker.Decoded.Unreadable(var reason) ->
+            new Content.Unusable("has a damaged " + OriginMarker.FILE_NAME + " (" + reason + ")");
+      };
+    } catch (DriverException e) {
+      return new Content.Unusable(
+          e.error() instanceof DriverError.NotFound
+              ? describeMissingMarker(root)
+              : "cannot be read (" + e.error().describe() + ")");
+    }
+  }
+
+  private static String describeMissingMarker(Path root) {
+    var names = root.toFile().list((_, name) -> !name.equals("lost+found"));
+    if (names == null) {
+      return "does not exist";
+    }
+    return names.length == 0 ? "is empty" : "has no " + OriginMarker.FILE_NAME;
+  }
+
+  private static @Nullable PoolMembership readMembership(
+      StorageDriver driver, OriginMarker marker, KeyRing keys) {
+    try {
+      var bytes = driver.readSmall(JournalFileName.MEMBERSHIP_PATH, MAX_MEMBERSHIP_BYTES);
+      return PoolMembership.decode(
+          new JournalFiles(
+              marker.clusterId(),
+              marker.originId(),
+              marker.incarnation(),
+              List.of(),
+              InlineBytes.of(bytes)),
+          keys);
+    } catch (DriverException _) {
+      return null;
+    }
+  }
+
+  /// Returns whether a process on this machine has one of the disk's journal files open for
+  /// writing.
+  static boolean hasOpenJournal(Path root) {
+    var driver = new LocalDriver(root);
+    try {
+      for (var name : journalVersions(root).keySet()) {
+        if (driver.isOpenForWriting(JournalFileName.DIRECTORY + "/" + name)) {
+          return true;
+        }
+      }
+      return false;
+    } catch (DriverException _) {
+      return false;
+    }
+  }
+
+  /// Returns the modification time of each journal file. Sizes would not show an append, because
+  /// the files are preallocated.
+  static Map<String, Long> journalVersions(Path root) {
+    var versions = new TreeMap<String, Long>();
+    var files = root.resolve(JournalFileName.DIRECTORY).toFile().listFiles();
+    for (var file : files == null ? List.<File>of() : List.of(files)) {
+      if (JournalFileName.parse(file.getName()).isPresent()) {
+        versions.put(file.getName(), file.lastModified());
+      }
+    }
+    return versions;
+  }
+}

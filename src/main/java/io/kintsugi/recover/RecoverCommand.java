@@ -1,0 +1,53 @@
+package io.kintsugi.recover;
+
+import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.output.TerminalSafePrintStream;
+import io.kintsugi.config.NodeCommands;
+import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.RecoverOptions;
+import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import java.io.PrintStream;
+import java.util.HashMap;
+import java.util.Map;
+import picocli.CommandLine;
+
+/// Entry point of `kintsugi recover`.
+public final class RecoverCommand {
+  private static final int EXIT_USAGE = 2;
+
+  private RecoverCommand() {}
+
+  public static void main(String[] args) throws InterruptedException {
+    System.exit(run(System.out, System.err, System.getenv(), args));
+  }
+
+  /// Returns the exit code. Progress and errors go to `err`.
+  public static int run(PrintStream out, PrintStream err, Map<String, String> env, String... args)
+      throws InterruptedException {
+    var parser = NodeCommands.parser("recover");
+    // Origins are not trusted, and their content appears in messages.
+    var safeErr = new TerminalSafePrintStream(err);
+    try {
+      var parsed = parser.parseArgs(args);
+      if (CommandLine.printHelpIfRequested(parsed)) {
+        return KintsugiCli.EXIT_OK;
+      }
+      RecoverOptions options = parser.getCommand();
+      var config = options.resolve(env);
+      var input = RecoveryInput.check(options, parsed, config, env);
+      configureLogging(config);
+      return new NodeRecovery(input, new TerminalSafePrintStream(out), safeErr).run();
+    } catch (RuntimeException e) {
+      ("kintsugi: " + e.getMessage()).lines().forEach(safeErr::println);
+      return e instanceof CommandLine.ParameterException ? EXIT_USAGE : KintsugiCli.EXIT_FAILED;
+    }
+  }
+
+  /// The log would tell the user to recover, and break up the progress bar, so it is off by
+  /// default.
+  private static void configureLogging(NodeConfig config) {
+    var levels = new HashMap<>(config.logLevels());
+    levels.putIfAbsent("root", "off");
+    LoggingConfigurator.apply(config.node(), config.logFormat(), levels);
+  }
+}
