@@ -23,7 +23,8 @@ USER 10001:10001
 WORKDIR /var/lib/kintsugi
 VOLUME /var/lib/kintsugi
 EXPOSE 9000 9001
+# Not /readyz: an orchestrator would replace a fenced node before an operator can recover it.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=120s \
-    CMD ["sh", "-c", "url=localhost:${KINTSUGI_HTTP_PORT:-9000}/readyz; curl -fsk https://$url || curl -fs http://$url"]
+    CMD ["sh", "-c", "url=localhost:${KINTSUGI_HTTP_PORT:-9000}/livez; curl -fsk https://$url || curl -fs http://$url"]
 ENTRYPOINT ["tini", "--", "/opt/kintsugi/bin/kintsugi"]
 CMD ["serve"]

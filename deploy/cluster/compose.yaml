@@ -1,5 +1,6 @@
 # Three nodes with four disks each, PostgreSQL and HAProxy on one host, for evaluation.
-# Run ./create-secrets first. See docs/how-to/deploy-a-cluster.md.
+# Run ./create-secrets first, and `kintsugi cluster found` once after the first start.
+# See docs/how-to/deploy-a-cluster.md.
 name: kintsugi-cluster
 
 x-node: &node

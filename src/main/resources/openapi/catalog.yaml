@@ -23,15 +23,44 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Catalog"}}
 
+  /api/v1/cluster/found:
+    post:
+      operationId: foundCluster
+      summary: Found a new store on blank origins
+      description: >-
+        Needed once for a new cluster. Has no effect on a store that is in service. Fails with 409
+        if an origin of a joined node belongs to a store.
+      tags: [catalog]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/FoundRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/FoundedStore"}}
+
 components:
   schemas:
+    FoundRequest:
+      type: object
+      properties:
+        force: {type: boolean, description: Found the store although some origins cannot be read}
+      additionalProperties: false
+
+    FoundedStore:
+      type: object
+      properties:
+        cluster_id: {type: string, description: The id in the marker of every origin of the store}
+        created: {type: boolean, description: False if the store already existed}
+      required: [cluster_id, created]
+      additionalProperties: false
+
     Catalog:
       type: object
       properties:
         state:
           type: string
           description: The fence state; ready means that the catalog is in service
-          enum: [ready, checking, lost, behind, forked, other-cluster, rebuilding]
+          enum: [ready, checking, unfounded, lost, behind, forked, other-cluster, rebuilding]
         reason: {type: [string, "null"], description: Why the catalog is fenced; otherwise null}
         journal_seq:
           type: integer

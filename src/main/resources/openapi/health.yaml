@@ -127,6 +127,7 @@ components:
     ProbeStatus:
       type: object
       properties:
-        status: {type: string}
+        status: {type: string, description: "alive, ready, starting, fenced, unavailable or stopping"}
+        reason: {type: string, description: Why the node is not ready}
       required: [status]
       additionalProperties: false

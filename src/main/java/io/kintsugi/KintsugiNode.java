@@ -3,6 +3,7 @@ package io.kintsugi;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.cluster.NodeMembership;
+import io.kintsugi.cluster.StoreGuard;
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
@@ -87,6 +88,7 @@ public final class KintsugiNode {
   private final @Nullable DataDirectoryLock lock;
   private final @Nullable EmbeddedPgServer postgres;
   private final NodeMembership membership;
+  private final StoreGuard storeGuard;
   private final Vertx vertx;
   private boolean journalEnabled;
   private boolean offline;
@@ -101,7 +103,9 @@ public final class KintsugiNode {
       @Nullable DataDirectoryLock lock,
       @Nullable EmbeddedPgServer postgres,
       NodeMembership membership,
+      StoreGuard storeGuard,
       Vertx vertx) {
+    this.storeGuard = storeGuard;
     this.membership = membership;
     this.config = config;
     shutdown = config.shutdown();
@@ -153,10 +157,11 @@ public final class KintsugiNode {
               config.node(), BuildVersion.TEXT, new TrustedProxies(config.trustedProxies(), false));
 
       var membership = new NodeMembership(config, BuildVersion.TEXT, database, cancelled);
-      membership.checkDatabase();
+      var storeGuard = new StoreGuard(config);
+      membership.checkDatabase(storeGuard);
       var vertx =
           membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());
-      node = new KintsugiNode(config, lock, postgres, membership, vertx);
+      node = new KintsugiNode(config, lock, postgres, membership, storeGuard, vertx);
       membership.checkPeers(vertx);
       node.offline = offline;
       if (offline) {
@@ -377,12 +382,17 @@ public final class KintsugiNode {
       deploy(entry, cancelled);
       if (entry.name().equals("catalog")) {
         ensureClusterKey(cancelled);
-        // Exiting waits for the shutdown hook, which needs the event loops.
-        membership.register(vertx, () -> Thread.ofPlatform().start(() -> System.exit(1)));
+        membership.register(vertx, KintsugiNode::exit);
       }
     }
+    storeGuard.watch(vertx, KintsugiNode::exit);
     membership.markReady(vertx);
     reporter.reportReady();
+  }
+
+  /// Exiting waits for the shutdown hook, which needs the event loops.
+  private static void exit() {
+    Thread.ofPlatform().start(() -> System.exit(1));
   }
 
   private void deploy(VerticleDeploymentConfig.Entry entry, Future<Void> cancelled) {
@@ -470,7 +480,11 @@ public final class KintsugiNode {
         }
       }
       case "origin" -> addOriginConfig(json, config);
-      case "object", "scan", "journal", "heal" -> json.put("keyFile", keyFile(config).toString());
+      case "journal" ->
+          json.put("keyFile", keyFile(config).toString())
+              .put("keyExisted", storeGuard.keyExisted())
+              .put("foundingDoubt", storeGuard.findFoundingDoubt());
+      case "object", "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
       case "member" -> json.put("startedAt", Instant.now().toString());
       case "rest" ->
           json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());

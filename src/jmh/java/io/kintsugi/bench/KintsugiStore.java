@@ -80,6 +80,7 @@ final class KintsugiStore implements ComparedStore {
       var data = Files.createDirectories(root.resolve(names.get(i)));
       nodes.add(BenchNode.start(launcher, settings, data));
     }
+    nodes.getFirst().request("POST", "/api/v1/cluster/found", "{}");
     return database.address();
   }
 

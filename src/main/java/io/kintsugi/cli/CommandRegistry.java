@@ -7,6 +7,7 @@ import io.kintsugi.cli.command.BucketsCommand;
 import io.kintsugi.cli.command.CacheCommand;
 import io.kintsugi.cli.command.CatalogCommand;
 import io.kintsugi.cli.command.ChannelsCommand;
+import io.kintsugi.cli.command.ClusterCommand;
 import io.kintsugi.cli.command.CompletionCommand;
 import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.ExplainCommand;
@@ -63,6 +64,7 @@ final class CommandRegistry {
           TreesCommand.class,
           MountCommand.class,
           UnmountCommand.class,
+          ClusterCommand.class,
           NodesCommand.class,
           OriginsCommand.class,
           PoolCommand.class,

@@ -1,13 +1,48 @@
 package io.kintsugi.cluster;
 
 import io.kintsugi.core.Pure;
+import java.nio.file.Path;
+import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Decides whether a starting node may use a database in which another node is registered.
+/// Decides whether a starting node may use a database that holds a store or other nodes.
 @Pure
 final class JoinPolicy {
   private JoinPolicy() {}
+
+  /// Returns why a node must not use a database that holds `databaseStore`, or null. One disk of
+  /// that store is enough, because a stray disk only fails as an origin.
+  ///
+  /// @param diskStores the store named by each local disk that has a marker
+  /// @param rememberedStore the content of `storeFile`, or null
+  /// @param clustered false for a single node, whose journal judges its disks together with its
+  ///   other origins
+  static @Nullable String findStoreConflict(
+      String databaseStore,
+      Map<Path, String> diskStores,
+      @Nullable String rememberedStore,
+      Path storeFile,
+      boolean clustered) {
+    if (diskStores.containsValue(databaseStore)) {
+      return null;
+    }
+    var wayOut =
+        ", but the database holds store %s. Check KINTSUGI_POSTGRES. If that store was founded by mistake, stop all nodes, replace the database with an empty one, empty the disks of that store, start the nodes and run 'kintsugi rebuild-catalog'."
+            .formatted(databaseStore);
+    if (clustered && !diskStores.isEmpty()) {
+      return "its disks (%s) belong to store %s%s"
+          .formatted(
+              diskStores.keySet().stream().map(Path::toString).collect(Collectors.joining(", ")),
+              diskStores.values().stream().distinct().collect(Collectors.joining(" and ")),
+              wayOut);
+    }
+    return rememberedStore == null || rememberedStore.equals(databaseStore)
+        ? null
+        : "its data directory was used with store %s%s To move the node to that store, delete %s."
+            .formatted(rememberedStore, wayOut, storeFile);
+  }
 
   /// Returns why `node` can never join `other`, even while that is stopped, or null.
   static @Nullable String findPermanentConflict(NodeIdentity node, NodeIdentity other) {

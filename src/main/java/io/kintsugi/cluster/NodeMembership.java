@@ -49,7 +49,7 @@ import org.slf4j.LoggerFactory;
 /// refusal is a [StartupException].
 ///
 /// The node calls them in this order. Nothing is written before [#register].
-/// 1. [#checkDatabase] compares the node with those already registered.
+/// 1. [#checkDatabase] compares the node with the store and the nodes in the database.
 /// 2. [#startVertx] joins Hazelcast, unless this is a single node.
 /// 3. [#checkPeers] confirms that the other members answer and use the same database.
 /// 4. [#register] runs once the catalog is deployed, and opens the bus to the other nodes.
@@ -137,11 +137,16 @@ public final class NodeMembership {
     return config.postgresUri() == null && config.cluster() == null;
   }
 
-  public void checkDatabase() {
+  public void checkDatabase(StoreGuard storeGuard) {
     if (!ownsDatabase()) {
       var node = identity();
       var firstSeen = new HashMap<String, OffsetDateTime>();
       withRegister(register -> {
+        var store = register.storeId();
+        var conflict = store == null ? null : storeGuard.findConflict(store);
+        if (conflict != null) {
+          throw refusal(conflict);
+        }
         var entries = register.list();
         while (!isAdmissible(node, entries, firstSeen, wouldMigrateSchemaInUse(entries))) {
           pause();
@@ -290,7 +295,7 @@ public final class NodeMembership {
     for (var member : members) {
       if (member.databaseId() != null && !member.databaseId().equals(databaseId)) {
         throw refusal(
-            "node %s uses another database than %s. Give all nodes the same KINTSUGI_POSTGRES."
+            "node %s uses another database than %s. Give all nodes the same KINTSUGI_POSTGRES. If the database was emptied or replaced, stop all nodes before you start one."
                 .formatted(member.node(), database));
       }
     }

@@ -21,6 +21,9 @@ final class NodeRegister implements AutoCloseable {
       """
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
 
+  private static final String STORE_ID =
+      "SELECT coalesce(max(cluster_id), '') FROM cluster, change_sequence WHERE seq > 0";
+
   /// Removes single nodes that ran under another name, and former names of this node (see
   /// [NodeIdentity#hasSameDataDirectory]). Frees the leases of the node's previous process, so that
   /// a restart need not wait for them to expire.
@@ -90,6 +93,16 @@ final class NodeRegister implements AutoCloseable {
   /// Returns null if the schema has not been created yet.
   @Nullable String databaseId() {
     var id = run(() -> exists() ? "" + queryText("SELECT database_id FROM database_identity") : "");
+    return id.isEmpty() ? null : id;
+  }
+
+  /// Returns the id of the store in the database, or null if the catalog is empty.
+  @Nullable String storeId() {
+    var id =
+        run(() ->
+            queryText("SELECT to_regclass('change_sequence')") == null
+                ? ""
+                : "" + queryText(STORE_ID));
     return id.isEmpty() ? null : id;
   }
 

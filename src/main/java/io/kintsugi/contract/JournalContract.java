@@ -40,6 +40,12 @@ public final class JournalContract {
       new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class)
           .singleton();
 
+  /// Founds a new store on blank origins. Has no effect on a store that is in service. Fails with
+  /// CONFLICT if an origin belongs to a store, or might.
+  public static final RpcMethod<FoundStore, StoreFounded> FOUND_STORE =
+      new RpcMethod<>("journal.call.found-store.v1", FoundStore.class, StoreFounded.class, 60_000)
+          .singleton();
+
   /// Polled by the catalog of every cluster node, which adopts the fence state.
   public static final RpcMethod<GetVerdict, Verdict> GET_VERDICT =
       new RpcMethod<>("journal.call.get-verdict.v1", GetVerdict.class, Verdict.class, 2_000);
@@ -55,6 +61,16 @@ public final class JournalContract {
   /// @param node the node that runs the journal
   /// @param fence null until that node has completed its first comparison
   public record Verdict(String node, @Nullable FenceState fence) {}
+
+  /// Options for founding a store.
+  ///
+  /// @param force found it although some origins cannot be read
+  public record FoundStore(boolean force) {}
+
+  /// The result of [FoundStore].
+  ///
+  /// @param created false if the store already existed
+  public record StoreFounded(String clusterId, boolean created) {}
 
   public record RepairJournal() {}
 

@@ -1,12 +1,14 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.JournalContract.FoundStore;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.GetVerdict;
 import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.contract.JournalContract.StoreFounded;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.JournalContract.Verdict;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -19,13 +21,16 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.recovery.CatalogConsistencyResult;
@@ -42,6 +47,7 @@ import io.kintsugi.journal.write.JournalReplicator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -54,7 +60,7 @@ import org.slf4j.LoggerFactory;
 /// replicates changes while the two are consistent, and starts rebuilds.
 ///
 /// A catalog that is empty, outdated or diverged is fenced: nothing is served or written until an
-/// operator rebuilds it.
+/// operator rebuilds it. If the origins are empty too, [FoundingPolicy] decides.
 final class JournalCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalCoordinator.class);
 
@@ -69,6 +75,9 @@ final class JournalCoordinator {
   /// A run of maintenance may write and verify a snapshot of the whole catalog.
   private static final Duration MAINTENANCE_STALL_LIMIT = Duration.ofHours(6);
 
+  /// How long founding waits for the origins of other nodes to be initialized.
+  private static final long INITIALIZATION_WAIT_MILLIS = 15_000;
+
   private final RuntimeEnvironment env;
   private final long epoch;
   private final KeyRing keys;
@@ -78,6 +87,12 @@ final class JournalCoordinator {
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
   private final PeriodicJob maintenanceJob;
+  private final FoundingPolicy founding;
+
+  /// Keeps founding apart from the comparisons that precede it.
+  private final KeyedSerialExecutor foundingTasks = new KeyedSerialExecutor();
+
+  private Future<?> unfoundedRecheck = Future.succeededFuture();
   private CatalogConsistencyResult consistency =
       new CatalogConsistencyResult(
           FenceCode.CHECKING, "the consistency check has not run yet", null);
@@ -93,7 +108,13 @@ final class JournalCoordinator {
   private boolean originsChanged;
 
   JournalCoordinator(
-      RuntimeEnvironment env, long epoch, KeyRing keys, long snapshotBytes, boolean offline) {
+      RuntimeEnvironment env,
+      long epoch,
+      KeyRing keys,
+      FoundingPolicy founding,
+      long snapshotBytes,
+      boolean offline) {
+    this.founding = founding;
     this.offline = offline;
     this.epoch = epoch;
     this.env = env;
@@ -117,10 +138,11 @@ final class JournalCoordinator {
   /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
     // The origins may not show a rollback that a node detected from its own commits.
-    return checkConsistency((fence, result) ->
-        env.bus().isClustered() && result.isConsistent() && fence.code() == FenceCode.BEHIND
-            ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
-            : result);
+    return foundingTasks.submit(() ->
+        checkConsistency((fence, result) ->
+            env.bus().isClustered() && result.isConsistent() && fence.code() == FenceCode.BEHIND
+                ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
+                : result));
   }
 
   Future<Verdict> verdict(GetVerdict request) {
@@ -153,11 +175,132 @@ final class JournalCoordinator {
                   var result =
                       CatalogConsistencyResult.evaluate(
                           state.result(), inventory.result(), comparison);
-                  return applyResult(
-                      state.result(),
-                      inventory.result(),
-                      adjustResult.apply(state.result().fence(), result));
+                  var adjusted = adjustResult.apply(state.result().fence(), result);
+                  var obstacle =
+                      adjusted.isConsistent() && state.result().seq() == 0
+                          ? founding.findObstacle(inventory.result().origins())
+                          : null;
+                  return obstacle == null
+                      ? applyResult(state.result(), inventory.result(), adjusted).<Void>mapEmpty()
+                      : awaitFounding(obstacle).<Void>mapEmpty();
                 }));
+  }
+
+  /// Draws a new cluster id, because the catalog may have adopted that of origins that are now
+  /// away.
+  private Future<?> awaitFounding(String reason) {
+    if (isUnfounded()) {
+      return reason.equals(consistency.reason())
+          ? Future.succeededFuture()
+          : setFence(new CatalogConsistencyResult(FenceCode.UNFOUNDED, reason, null));
+    }
+    var id = new byte[16];
+    env.random().nextBytes(id);
+    return setFence(
+        new CatalogConsistencyResult(FenceCode.UNFOUNDED, reason, HexFormat.of().formatHex(id)));
+  }
+
+  private boolean isUnfounded() {
+    return consistency.code() == FenceCode.UNFOUNDED;
+  }
+
+  /// Notices disks with data that have joined or been mounted since the last comparison.
+  private Future<?> recheckUnfounded() {
+    return isUnfounded() ? checkConsistency() : Future.succeededFuture();
+  }
+
+  Future<StoreFounded> found(FoundStore request) {
+    return foundingTasks.submit(() ->
+        consistency.isConsistent()
+            ? describeStore(false)
+            : new JournalInventoryLoader(env, keys, false)
+                .load()
+                .compose(this::checkOrigins)
+                .compose(_ -> recheckUnfounded())
+                .compose(_ ->
+                    consistency.isConsistent()
+                        ? Future.succeededFuture()
+                        : foundOnBlankOrigins(request))
+                .compose(_ -> describeStore(true)));
+  }
+
+  private Future<StoreFounded> describeStore(boolean created) {
+    return env.bus()
+        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .map(catalog -> new StoreFounded(catalog.clusterId(), created));
+  }
+
+  private Future<?> foundOnBlankOrigins(FoundStore request) {
+    if (!isUnfounded()) {
+      throw foundingRefused(fenceMessage());
+    }
+    var catalog =
+        env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    return catalog
+        .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
+        .compose(inventory -> {
+          var refusal = FoundingPolicy.findRefusal(inventory.origins(), request.force());
+          if (refusal != null) {
+            throw foundingRefused(refusal);
+          }
+          LOG.info("Founding a new store clusterId={}", catalog.result().clusterId());
+          return applyResult(catalog.result(), inventory, CatalogConsistencyResult.CONSISTENT)
+              .compose(_ -> awaitInitialized(inventory));
+        });
+  }
+
+  private static KintsugiException foundingRefused(String reason) {
+    return KintsugiException.of(
+        FailureCode.CONFLICT, "Cannot found a new store: " + reason, FailureReason.CLUSTER);
+  }
+
+  /// Other nodes can initialize their origins only once they have learned that the fence is lifted.
+  private Future<?> awaitInitialized(JournalInventory inventory) {
+    return RetryPolicy.runWithDeadline(
+            env,
+            INITIALIZATION_WAIT_MILLIS,
+            () -> true,
+            () ->
+                checkOrigins(inventory)
+                    .compose(_ -> env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()))
+                    .<Void>compose(list ->
+                        hasMarker(list.origins(), MarkerState.NEW)
+                            ? Future.failedFuture(
+                                KintsugiException.of(FailureCode.UNAVAILABLE, "Origins are new"))
+                            : maintenance.publishMembership()))
+        .otherwiseEmpty();
+  }
+
+  private static boolean hasMarker(List<OriginState> origins, MarkerState marker) {
+    return origins.stream().anyMatch(origin -> origin.marker() == marker);
+  }
+
+  /// Fences the catalog if the disks of another store have been mounted over all of its own.
+  private Future<?> recheckForeignOrigins() {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list ->
+            hasMarker(list.origins(), MarkerState.FOREIGN)
+                    && !hasMarker(list.origins(), MarkerState.OURS)
+                ? new JournalInventoryLoader(env, keys, false).load().compose(this::fenceIfForeign)
+                : Future.succeededFuture());
+  }
+
+  private Future<?> fenceIfForeign(JournalInventory inventory) {
+    return env.bus()
+        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .compose(catalog -> {
+          var result =
+              CatalogConsistencyResult.evaluate(
+                  catalog,
+                  inventory,
+                  new CatalogConsistencyResult.HistoryComparison(List.of(), List.of()));
+          if (result.code() != FenceCode.OTHER_CLUSTER && result.code() != FenceCode.LOST) {
+            return Future.succeededFuture();
+          }
+          replicator.pause();
+          return applyResult(catalog, inventory, result);
+        });
   }
 
   private Future<?> applyResult(
@@ -397,6 +540,12 @@ final class JournalCoordinator {
   /// Starts maintenance early if an origin has changed, for example because it is being drained.
   void poll() {
     onChangesCommitted();
+    if (isUnfounded() && unfoundedRecheck.isComplete()) {
+      unfoundedRecheck =
+          foundingTasks
+              .submit(this::recheckUnfounded)
+              .onFailure(cause -> LOG.debug("Catalog consistency check failed", cause));
+    }
     if (originsChanged) {
       maintenanceJob.runNow();
     }
@@ -408,6 +557,7 @@ final class JournalCoordinator {
     }
     originsChanged = false;
     return recheckLateOrigins()
+        .compose(_ -> recheckForeignOrigins())
         .compose(_ ->
             consistency.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()));
   }
@@ -498,6 +648,11 @@ final class JournalCoordinator {
               "There is nothing to rebuild: the catalog is in use and has every change found on the"
                   + " reachable origins",
               FailureReason.CATALOG_CONSISTENT);
+      case UNFOUNDED ->
+          throw KintsugiException.of(
+              FailureCode.CONFLICT,
+              "Cannot rebuild: " + consistency.reason(),
+              FailureReason.JOURNAL);
       default ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,

@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
 /// between snapshots, and `maintenanceMillis` is the maintenance interval. With `offline`, the
 /// journal only compares and rebuilds: the catalog stays fenced and nothing is replicated.
+/// `keyExisted` and `foundingDoubt` are passed to the [FoundingPolicy].
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -83,11 +84,17 @@ public final class JournalVerticle extends VerticleBase {
   }
 
   private Future<?> startJournal(LeaseTerm env, KeyRing keys) {
+    var founding =
+        new FoundingPolicy(
+            config().getBoolean("clustered", env.bus().isClustered()),
+            config().getBoolean("keyExisted", false),
+            config().getString("foundingDoubt"));
     var coordinator =
         new JournalCoordinator(
             env,
             env.epoch(),
             keys,
+            founding,
             config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES),
             isOffline());
     env.onEnd(coordinator::stop);
@@ -96,6 +103,7 @@ public final class JournalVerticle extends VerticleBase {
     bus.handle(JournalContract.REPAIR, coordinator::repair);
     bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
     bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
+    bus.handle(JournalContract.FOUND_STORE, coordinator::found);
     bus.handle(JournalContract.GET_VERDICT, coordinator::verdict);
     bus.handle(JournalContract.STATUS, coordinator::status);
     if (!isOffline()) {

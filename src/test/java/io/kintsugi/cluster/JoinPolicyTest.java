@@ -2,6 +2,8 @@ package io.kintsugi.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,5 +53,23 @@ class JoinPolicyTest {
 
   private static NodeIdentity withKey(String name, int keyId) {
     return new NodeIdentity(name, "host:/data", "10.0.0.2:5701", "1.2.3", keyId, "ca");
+  }
+
+  @Test
+  void nodeOfAnotherStoreIsRefusedWithBothIds() {
+    var file = Path.of("/data/store-id");
+    var foreign = Map.of(Path.of("/mnt/a"), "old");
+    assertThat(JoinPolicy.findStoreConflict("new", foreign, "new", file, true))
+        .contains("(/mnt/a) belong to store old", "holds store new", "rebuild-catalog");
+    assertThat(JoinPolicy.findStoreConflict("new", Map.of(), "old", file, false))
+        .contains("was used with store old", "holds store new", "delete /data/store-id");
+  }
+
+  @Test
+  void blankNodeOrNodeWithOneStrayDiskMayJoin() {
+    var file = Path.of("/data/store-id");
+    var mixed = Map.of(Path.of("/mnt/a"), "old", Path.of("/mnt/b"), "new");
+    assertThat(JoinPolicy.findStoreConflict("new", Map.of(), null, file, true)).isNull();
+    assertThat(JoinPolicy.findStoreConflict("new", mixed, "old", file, true)).isNull();
   }
 }

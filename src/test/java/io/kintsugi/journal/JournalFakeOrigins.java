@@ -58,6 +58,13 @@ final class JournalFakeOrigins {
   final Set<String> nonAppendable = ConcurrentHashMap.newKeySet();
 
   final Set<String> draining = ConcurrentHashMap.newKeySet();
+
+  /// The node of each origin, if the pool spans several.
+  final Map<String, String> nodes = new ConcurrentHashMap<>();
+
+  /// The marker state of the origins that are up.
+  volatile MarkerState marker = MarkerState.OURS;
+
   final Map<String, InlineBytes> memberships = new ConcurrentHashMap<>();
 
   /// Whether snapshots are damaged as they are written, leaving their trailer intact.
@@ -67,7 +74,9 @@ final class JournalFakeOrigins {
 
   private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
-  private final String clusterId;
+
+  /// The cluster that the markers name.
+  volatile String clusterId;
 
   JournalFakeOrigins(MessageBus bus, String clusterId, int count) {
     this.clusterId = clusterId;
@@ -152,25 +161,26 @@ final class JournalFakeOrigins {
     var health = down.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY;
     boolean writable = !down.contains(id) && !full.contains(id);
     return new OriginState(
-        id,
-        nonAppendable.contains(id) ? OriginKind.S3 : OriginKind.LOCAL,
-        "/" + id,
-        id,
-        100,
-        health,
-        down.contains(id) ? MarkerState.UNREADABLE : MarkerState.OURS,
-        down.contains(id) ? null : incarnation(id),
-        writable,
-        1,
-        1,
-        1,
-        1,
-        1,
-        0,
-        Instant.EPOCH,
-        null,
-        null,
-        draining.contains(id) ? List.of(OriginState.DRAINING) : List.of());
+            id,
+            nonAppendable.contains(id) ? OriginKind.S3 : OriginKind.LOCAL,
+            "/" + id,
+            id,
+            100,
+            health,
+            down.contains(id) ? MarkerState.UNREADABLE : marker,
+            down.contains(id) ? null : incarnation(id),
+            writable,
+            1,
+            1,
+            1,
+            1,
+            1,
+            0,
+            Instant.EPOCH,
+            null,
+            null,
+            draining.contains(id) ? List.of(OriginState.DRAINING) : List.of())
+        .withHost(nodes.get(id), null);
   }
 
   private <T> Future<T> respond(String id, T response) {

@@ -6,17 +6,20 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JobContract.GetJob;
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.FoundStore;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.contract.JournalContract.StoreFounded;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.model.TaskSummary;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -66,6 +69,7 @@ class JournalVerticleTest {
   private final InMemoryCatalog database = new InMemoryCatalog();
   private final FakeCatalogChangeLog catalog = startCatalog(database, bus);
   private final JournalFakeOrigins disks = new JournalFakeOrigins(bus, CLUSTER, DISKS);
+  private final JsonObject settings = new JsonObject();
   private String deployment = "";
   private long snapshotBytes = Long.MAX_VALUE;
   private long maintenanceMillis = 50;
@@ -82,7 +86,8 @@ class JournalVerticleTest {
 
   private void start() {
     var config =
-        new JsonObject()
+        settings
+            .copy()
             .put("keyFile", directory.resolve("key").toString())
             .put("snapshotBytes", snapshotBytes)
             .put("maintenanceMillis", maintenanceMillis);
@@ -984,6 +989,112 @@ class JournalVerticleTest {
         .asString()
         .contains("change 5");
     assertThat(view().state()).isEqualTo(FenceCode.READY);
+  }
+
+  private StoreFounded found(boolean force) {
+    return bus.request(JournalContract.FOUND_STORE, new FoundStore(force)).await();
+  }
+
+  private static List<String> allDisks() {
+    return IntStream.rangeClosed(1, DISKS).mapToObj(i -> "disk-" + i).toList();
+  }
+
+  @Test
+  @DisplayName("G1: a cluster stays unfounded until it is founded, which happens once")
+  void clusterIsFoundedOnlyOnRequest() {
+    settings.put("clustered", true);
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.UNFOUNDED);
+    assertThat(view().reason()).contains("kintsugi cluster found");
+    assertThat(catchThrowable(this::sync)).isNotNull();
+
+    var store = found(false);
+    assertThat(store.created()).isTrue();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+    assertThat(found(false)).isEqualTo(new StoreFounded(store.clusterId(), false));
+    disks.clusterId = store.clusterId();
+    catalog.commitChanges(1);
+    sync();
+    restart();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+  }
+
+  @Test
+  @DisplayName("G1: an unfounded cluster becomes lost when used disks join")
+  void usedDisksThatJoinLatePreventFounding() {
+    loseCatalogAfter(3);
+    settings.put("clustered", true);
+    disks.removed.addAll(disks.withJournal());
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.UNFOUNDED);
+    disks.removed.clear();
+    awaitCondition(() -> view().state() == FenceCode.LOST);
+    assertThat(catchThrowable(() -> found(true))).hasMessageContaining("rebuild-catalog");
+    assertRebuilds(3);
+    assertThat(catalog.cluster()).isEqualTo(CLUSTER);
+  }
+
+  @Test
+  void foundingNeverReusesTheIdOfAStoreWhoseDisksAreAway() {
+    loseCatalogAfter(1);
+    settings.put("clustered", true);
+    start();
+    assertThat(catalog.cluster()).isEqualTo(CLUSTER);
+    disks.removed.addAll(disks.withJournal());
+    restart();
+    assertThat(found(false).clusterId()).isNotEqualTo(CLUSTER);
+  }
+
+  @Test
+  void foundingIsRefusedWhileAnOriginIsUsedOrUnreadable() {
+    settings.put("clustered", true);
+    disks.marker = MarkerState.FOREIGN;
+    start();
+    assertThat(catchThrowable(() -> found(true))).hasMessageContaining("not blank: disk-1");
+    disks.marker = MarkerState.OURS;
+    disks.down.add("disk-2");
+    assertThat(catchThrowable(() -> found(false))).hasMessageContainingAll("disk-2", "--force");
+    assertThat(found(true).created()).isTrue();
+  }
+
+  @Test
+  @DisplayName("G1: a single node founds no store while its origins are unreachable")
+  void singleNodeWaitsForUnreachableOrigins() {
+    loseCatalogAfter(3);
+    settings.put("keyExisted", true);
+    disks.marker = MarkerState.NEW;
+    disks.down.addAll(disks.withJournal());
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.UNFOUNDED);
+    assertThat(view().reason()).contains(disks.down);
+    disks.down.clear();
+    awaitCondition(() -> view().state() == FenceCode.LOST);
+  }
+
+  @Test
+  void singleNodeFoundsItsStoreOnceItsOriginsTurnOutToBeBlank() {
+    disks.down.addAll(allDisks());
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.UNFOUNDED);
+    disks.down.clear();
+    awaitCondition(() -> view().state() == FenceCode.READY);
+  }
+
+  @Test
+  void singleNodeThatRemembersAStoreDoesNotFoundAnother() {
+    settings.put("foundingDoubt", "this data directory was used with store 1234");
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.UNFOUNDED);
+    assertThat(view().reason()).contains("store 1234");
+  }
+
+  @Test
+  void disksOfAnotherStoreMountedLateFenceTheCatalog() {
+    startPool(2);
+    disks.clusterId = NEW_CLUSTER;
+    disks.marker = MarkerState.FOREIGN;
+    awaitCondition(() -> view().state() == FenceCode.OTHER_CLUSTER);
+    assertThat(view().reason()).contains(CLUSTER, NEW_CLUSTER);
   }
 
   private static FakeCatalogChangeLog startCatalog(InMemoryCatalog fake, MessageBus bus) {

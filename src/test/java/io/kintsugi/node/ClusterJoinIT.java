@@ -1,12 +1,17 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.SecretFile;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.OriginMarker;
 import io.kintsugi.sql.TestPostgres;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -29,9 +34,43 @@ class ClusterJoinIT {
   private static RunningCluster cluster;
 
   @BeforeAll
-  static void start() {
+  static void start() throws Exception {
     cluster = new RunningCluster(root);
-    cluster.start(3, "n1");
+    var node = cluster.startUnfounded(List.of("--origins", "3"), "n1").node("n1");
+    assertThat(node.rest().expectError("GET", "/readyz", 503)).contains("kintsugi cluster found");
+    assertThat(cluster.query("SELECT seq FROM change_sequence")).containsExactly("0");
+    assertThat(node.data().resolve("origins/disk-1/" + OriginMarker.FILE_NAME)).doesNotExist();
+    assertThat(node.rest().post("/api/v1/cluster/found", "{}").path("created").asBoolean())
+        .isTrue();
+  }
+
+  @Test
+  void foundingAgainChangesNothing() throws Exception {
+    var node = cluster.node("n1");
+    var store = node.rest().post("/api/v1/cluster/found", "{}");
+    assertThat(store.path("created").asBoolean()).isFalse();
+    assertThat(node.rest().text("/readyz")).contains("ready");
+    await()
+        .untilAsserted(() ->
+            assertThat(node.data().resolve("store-id"))
+                .hasContent(store.path("cluster_id").asText()));
+  }
+
+  private static void writeForeignMarker(Path disk) throws Exception {
+    var marker = new OriginMarker("0ther", "a", "0".repeat(16), OriginMarker.FORMAT, Instant.EPOCH);
+    Files.write(
+        Files.createDirectories(disk).resolve(OriginMarker.FILE_NAME),
+        marker.encode(ClusterKey.parse("5a".repeat(32))));
+  }
+
+  @Test
+  void refusesDisksOfAnotherStore() throws Exception {
+    writeForeignMarker(cluster.data("used").resolve("origins/disk-1"));
+    var store = cluster.query("SELECT cluster_id FROM cluster").getFirst();
+    assertRefused(
+        "used",
+        "belong to store 0ther, but the database holds store " + store,
+        cluster.flags("used", "--origins", "2"));
   }
 
   @AfterAll
@@ -42,22 +81,40 @@ class ClusterJoinIT {
   private static void assertRefused(String directory, String message, String... flags)
       throws Exception {
     var before = cluster.query(STATE);
+    var origins = cluster.data(directory).resolve("origins");
+    var filesBefore = listFiles(origins);
     var all = new ArrayList<>(List.of("--data", cluster.data(directory).toString()));
     all.addAll(List.of(flags));
     var result = RunningNode.runExpectingFailure(root, all.toArray(String[]::new));
     assertThat(result.exitCode()).isEqualTo(1);
     assertThat(result.lines().getLast()).startsWith("kintsugi: Cannot start").contains(message);
     assertThat(cluster.query(STATE)).isEqualTo(before);
-    assertThat(cluster.data(directory).resolve("origins")).doesNotExist();
+    assertThat(listFiles(origins)).isEqualTo(filesBefore);
+  }
+
+  private static List<Path> listFiles(Path directory) throws Exception {
+    if (Files.notExists(directory)) {
+      return List.of();
+    }
+    try (var files = Files.walk(directory)) {
+      return files.sorted().toList();
+    }
   }
 
   @Test
-  void findsPeersThroughDns(@TempDir Path otherRoot) {
+  void findsPeersThroughDnsAndLeavesWhenDisksOfAnotherStoreAppear(@TempDir Path otherRoot)
+      throws Exception {
     try (var other = new RunningCluster(otherRoot)) {
       other.start(1, "a");
       var address = "127.0.0.2:" + other.membershipPort("a");
       other.add("b", "--origins", "1", "--cluster-address", address, "--peers", "dns:localhost");
       other.awaitOriginsUp(2);
+
+      writeForeignMarker(other.data("b").resolve("origins/disk-1"));
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> other.query("SELECT name FROM node WHERE running").equals(List.of("a")));
+      assertThat(other.node("b").logTail()).contains("belong to store 0ther");
     }
   }
 

@@ -23,7 +23,7 @@ class ClusterPartitionScenario {
         network.isolate(port);
         cluster.awaitTakeoverFrom(victim);
         assertThat(cluster.node(victim).rest().expectError("GET", "/readyz", 503))
-            .contains("unavailable");
+            .contains("unavailable", "fewer than half");
         clients.awaitProgress();
         network.reconnect(port);
         cluster.awaitOriginsUp(12);

@@ -99,6 +99,12 @@ final class NodeRestClient {
     return response.body();
   }
 
+  /// Returns the body of `/readyz`, whatever its status.
+  String readiness() throws Exception {
+    var request = HttpRequest.newBuilder(URI.create(url + "/readyz")).timeout(TIMEOUT).build();
+    return http.send(request, BodyHandlers.ofString()).body();
+  }
+
   String startScan(String mode) throws Exception {
     var body = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"" + mode + "\"}}";
     return post("/admin/scan/start", body).get("scan_id").asText();

@@ -40,6 +40,7 @@ final class RunningCluster implements AutoCloseable {
   private final String key = ClusterKey.generate(new SecureRandom()).revealHex();
   private final Map<String, Integer> ports = new ConcurrentHashMap<>();
   private final Map<String, RunningNode> nodes = new ConcurrentSkipListMap<>();
+  private boolean founded;
 
   RunningCluster(Path root) {
     this(root, TestPostgres.freshCatalog());
@@ -57,6 +58,13 @@ final class RunningCluster implements AutoCloseable {
 
   /// Starts the nodes at the same time, with these flags in addition to those of the cluster.
   RunningCluster start(List<String> extraFlags, String... names) {
+    startUnfounded(extraFlags, names);
+    foundIfNew(node(names[0]));
+    return this;
+  }
+
+  /// Like [#start], but leaves a new cluster unfounded.
+  RunningCluster startUnfounded(List<String> extraFlags, String... names) {
     List.of(names).forEach(this::membershipPort);
     var starts = new ArrayList<CompletableFuture<?>>();
     for (var name : names) {
@@ -74,7 +82,33 @@ final class RunningCluster implements AutoCloseable {
   RunningNode add(String name, String... extraFlags) {
     var node = RunningNode.start(data(name), flags(name, extraFlags));
     nodes.put(name, node);
+    foundIfNew(node);
     return node;
+  }
+
+  /// Founds the cluster through the first node with a REST API, unless its disks have been used.
+  private void foundIfNew(RunningNode node) {
+    if (founded || !node.hasRest()) {
+      return;
+    }
+    founded = true;
+    // Failures are retried, because the origins of another node may still be starting.
+    await("founding")
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> {
+          var state = node.rest().get("/admin/catalog").path("state").asText();
+          assertThat(state).isNotEqualTo("checking");
+          if (state.equals("unfounded")) {
+            node.rest().post("/api/v1/cluster/found", "{}");
+          }
+        });
+    for (var other : nodes.values()) {
+      if (other.hasRest()) {
+        await("fence state")
+            .atMost(TIMEOUT)
+            .until(() -> !other.rest().readiness().contains("unfounded"));
+      }
+    }
   }
 
   /// Starts a node that runs only the required and the given verticles.

@@ -272,6 +272,10 @@ public final class RunningNode implements AutoCloseable {
     return s3Url;
   }
 
+  boolean hasRest() {
+    return !httpUrl.isEmpty();
+  }
+
   NodeRestClient rest() {
     return new NodeRestClient(httpUrl);
   }

@@ -54,6 +54,13 @@ class PublicValuesTest {
         .containsExactly("down", "out", "lost", "returning");
     assertThat(LabeledEnum.labels(FenceCode.class))
         .containsExactly(
-            "ready", "checking", "lost", "behind", "forked", "other-cluster", "rebuilding");
+            "ready",
+            "checking",
+            "unfounded",
+            "lost",
+            "behind",
+            "forked",
+            "other-cluster",
+            "rebuilding");
   }
 }

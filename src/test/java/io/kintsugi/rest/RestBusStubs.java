@@ -260,6 +260,7 @@ public final class RestBusStubs {
     stub(JournalContract.STATUS, _ -> new SubsystemStatus("journal", RunState.RUNNING, AT, null));
     stub(JournalContract.GET_JOURNAL, _ -> journal());
     stub(JournalContract.START_REBUILD, _ -> journal());
+    stub(JournalContract.FOUND_STORE, _ -> new JournalContract.StoreFounded("c".repeat(32), true));
     stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
     var rest =
         new VerticleState(

@@ -72,6 +72,9 @@ public final class CatalogFence {
   private static String recoveryHint(FenceCode code) {
     return switch (code) {
       case CHECKING -> "The node is starting. Try again shortly.";
+      case UNFOUNDED ->
+          "For a new store, run 'kintsugi cluster found'. For an existing one, start its nodes and"
+              + " mount its disks.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
       case FORKED ->
           "Run 'kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"

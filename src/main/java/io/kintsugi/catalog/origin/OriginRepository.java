@@ -83,14 +83,18 @@ public final class OriginRepository {
   }
 
   public Future<Cluster> getCluster(GetCluster request) {
+    // The id can change while the catalog is fenced, so a fence lifted during the query still
+    // counts.
+    var fenceBefore = fence.state();
     return db.query("SELECT cluster_id, created, NOT written FROM cluster, change_sequence")
         .map(rows -> {
           var row = rows.iterator().next();
+          var state = fenceBefore.isUnfenced() ? fence.state() : fenceBefore;
           return new Cluster(
               row.getString(0),
               row.getOffsetDateTime(1).toInstant(),
               row.getBoolean(2),
-              fence.state().isUnfenced() ? null : fence.state().code().label());
+              state.isUnfenced() ? null : state.code().label());
         });
   }
 

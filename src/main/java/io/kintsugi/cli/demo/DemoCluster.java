@@ -1,5 +1,6 @@
 package io.kintsugi.cli.demo;
 
+import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
@@ -76,7 +77,8 @@ final class DemoCluster implements AutoCloseable {
               "KINTSUGI_PEERS",
               String.join(",", addresses)));
     }
-    startNode(0);
+    new AdminApiClient(startNode(0).httpUrl())
+        .post("/api/v1/cluster/found", AdminApiClient.object());
     ParallelRunner.map(IntStream.range(1, count).boxed().toList(), this::startNode);
   }
 

@@ -8,6 +8,8 @@ public enum FenceCode implements LabeledEnum {
   READY,
   /// Not yet compared with the journal on the origins.
   CHECKING,
+  /// Empty, and no reachable origin holds data. The store may be new, or its disks may be absent.
+  UNFOUNDED,
   /// Empty, although the origins hold data.
   LOST,
   /// The journal has later changes.

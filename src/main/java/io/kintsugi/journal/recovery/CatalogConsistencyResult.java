@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
 
 /// The result of comparing the catalog with the journals on the origins.
 ///
-/// @param code the fence state to set; `free` if the catalog may be used
+/// @param code the fence state to set; `ready` if the catalog may be used
 /// @param clusterId the origins' cluster id if an empty catalog must adopt it, otherwise null
 @Pure
 public record CatalogConsistencyResult(
     FenceCode code, @Nullable String reason, @Nullable String clusterId) {
-  static final CatalogConsistencyResult CONSISTENT =
+  public static final CatalogConsistencyResult CONSISTENT =
       new CatalogConsistencyResult(FenceCode.READY, null, null);
 
   public boolean isConsistent() {
@@ -59,8 +59,9 @@ public record CatalogConsistencyResult(
     if (clusterJournals.isEmpty() && !withData.isEmpty()) {
       return new CatalogConsistencyResult(
           FenceCode.OTHER_CLUSTER,
-          "the origins (%s) belong to cluster %s"
-              .formatted(originIds(withData), mostCommonClusterId(withData)),
+          ("the origins (%s) belong to store %s, but the database holds store %s. Restart the node"
+                  + " with the origins' own database, or with an empty one and rebuild the catalog")
+              .formatted(originIds(withData), mostCommonClusterId(withData), catalog.clusterId()),
           null);
     }
     // Check for a fork first: changes of a different history must never be replayed.

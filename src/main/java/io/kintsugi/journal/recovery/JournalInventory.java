@@ -112,6 +112,10 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
         rejections);
   }
 
+  public List<OriginState> origins() {
+    return journals.stream().map(OriginJournal::origin).toList();
+  }
+
   public List<String> respondingOrigins() {
     return journals.stream()
         .filter(journal -> journal.error() == null)

@@ -36,6 +36,7 @@ record OriginAccessConfig(
           "postgres/password",
           "postgres.uri",
           "spool",
+          "store-id",
           "tls");
 
   static OriginAccessConfig parse(JsonObject config) {

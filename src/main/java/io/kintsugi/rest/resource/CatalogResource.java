@@ -1,6 +1,7 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.FoundStore;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
@@ -17,7 +18,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.TreeMap;
 
-/// REST endpoints to inspect the catalog's journal and rebuild the catalog from the origins.
+/// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
+/// origins.
 public final class CatalogResource {
   private final RuntimeEnvironment env;
 
@@ -28,7 +30,19 @@ public final class CatalogResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/admin/catalog", _ -> get()),
-        RestRoute.post("/admin/catalog/rebuild", this::rebuild));
+        RestRoute.post("/admin/catalog/rebuild", this::rebuild),
+        RestRoute.post("/api/v1/cluster/found", this::found));
+  }
+
+  private Future<RestResponse> found(RestRequest httpRequest) {
+    var request = httpRequest.body(body -> new FoundStore(Boolean.TRUE.equals(body.flag("force"))));
+    return env.bus()
+        .request(JournalContract.FOUND_STORE, request)
+        .map(store ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("cluster_id", store.clusterId())
+                    .put("created", store.created())));
   }
 
   private Future<RestResponse> get() {

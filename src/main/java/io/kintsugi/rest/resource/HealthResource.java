@@ -23,9 +23,7 @@ import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
-import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
-import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -90,11 +88,12 @@ public final class HealthResource {
   }
 
   public List<RestRoute> routes() {
+    var readiness = new ReadinessCheck(env);
     return List.of(
         RestRoute.get("/status/health", _ -> status()),
         RestRoute.get("/api/v1/health", new AnonymousCheck(env, this::components)),
         RestRoute.get("/livez", _ -> alive()),
-        RestRoute.get("/readyz", new AnonymousCheck(env, _ -> ready())));
+        RestRoute.get("/readyz", new AnonymousCheck(env, _ -> readiness.check())));
   }
 
   private Future<RestResponse> status() {
@@ -202,51 +201,6 @@ public final class HealthResource {
   private Future<RestResponse> alive() {
     return Future.succeededFuture(
         new RestResponse.RawJson(RestResponse.OK, new JsonObject().put("status", "alive")));
-  }
-
-  private Future<RestResponse> ready() {
-    var node = tryRequest(MemberContract.GET_NODE, new GetNode());
-    var cluster = tryRequest(CatalogOriginContract.GET_CLUSTER, new GetCluster());
-    var inService = env.bus().isClustered() ? isInService(cluster) : isJournalResponding();
-    return Future.all(node, cluster, inService)
-        .map(_ -> {
-          var member = node.result().value();
-          if (member != null && member.stopping()) {
-            return new RestResponse.RawJson(
-                RestResponse.UNAVAILABLE, new JsonObject().put("status", "stopping"));
-          }
-          boolean ready =
-              member != null
-                  && member.ready()
-                  && cluster.result().value() != null
-                  && inService.result();
-          boolean starting = member == null || !member.ready();
-          return new RestResponse.RawJson(
-              ready ? RestResponse.OK : RestResponse.UNAVAILABLE,
-              new JsonObject()
-                  .put("status", ready ? "ready" : starting ? "starting" : "unavailable"));
-        });
-  }
-
-  private Future<Boolean> isJournalResponding() {
-    return checkSubsystem("journal", JournalContract.STATUS)
-        .map(journal -> journal.asCritical().condition() != ComponentHealth.Condition.UNHEALTHY);
-  }
-
-  /// Returns whether a cluster node's catalog has been examined and the node reaches at least half
-  /// of the live nodes. It ignores the journal, or all nodes would be unready while that moves.
-  private Future<Boolean> isInService(Future<OptionalResponse<Cluster>> cluster) {
-    var nodes = tryRequest(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows());
-    return Future.all(cluster, nodes)
-        .map(_ -> {
-          var catalog = cluster.result().value();
-          var registered = nodes.result().value();
-          return catalog != null
-              && !FenceCode.CHECKING.label().equals(catalog.fenceCode())
-              && registered != null
-              && 2L * (env.bus().reachablePeers().size() + 1)
-                  >= registered.rows().stream().filter(NodeRow::live).count();
-        });
   }
 
   Future<List<ComponentHealth>> checkComponents() {

@@ -18,6 +18,7 @@ import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -230,10 +231,17 @@ class SystemResourceTest extends RestFixture {
         JournalContract.STATUS,
         new SubsystemStatus(
             "journal", RunState.FAILED, Instant.EPOCH, "the catalog is not in use (lost)"));
+    stubs.respondWith(
+        CatalogOriginContract.GET_CLUSTER,
+        new Cluster("ab".repeat(16), Instant.EPOCH, true, "lost"));
     var health = client.get("/api/v1/health");
     assertThat(health.status()).isEqualTo(503);
     assertThat(health.json().getString("status")).isEqualTo("unhealthy");
-    assertThat(client.get("/readyz").status()).isEqualTo(503);
+    var readiness = client.get("/readyz");
+    assertThat(readiness.status()).isEqualTo(503);
+    assertThat(readiness.json().getString("reason")).contains("fenced (lost)");
+    openApi.assertConforms("GET", "/readyz", 503, readiness.json());
+    assertThat(client.get("/livez").status()).isEqualTo(200);
     assertThat(client.get("/status/health").data().getString("status")).isEqualTo("Degraded");
   }
 

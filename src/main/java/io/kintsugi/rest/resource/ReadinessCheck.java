@@ -1,0 +1,117 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.GetNode;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.RestResponse;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Answers `/readyz`: whether the node can serve object requests, and if not, why.
+///
+/// Stopping and a fence take effect at once. Any other problem may be a short interruption that all
+/// nodes share, so a node that was ready a moment ago stays ready. The journal is ignored, or all
+/// nodes would be unready while it moves. Anyone may call the probe, so a reason names no origin,
+/// node or path.
+final class ReadinessCheck {
+  private static final long TIMEOUT_MILLIS = 2_000;
+  private static final Duration GRACE_PERIOD = Duration.ofSeconds(5);
+
+  private final RuntimeEnvironment env;
+  private long graceEndNanos;
+
+  ReadinessCheck(RuntimeEnvironment env) {
+    this.env = env;
+    graceEndNanos = env.nanos();
+  }
+
+  Future<RestResponse> check() {
+    var bus = env.bus();
+    var node = bus.request(MemberContract.GET_NODE, new GetNode(), TIMEOUT_MILLIS);
+    var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster(), TIMEOUT_MILLIS);
+    var shards = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins(), TIMEOUT_MILLIS);
+    var files =
+        bus.request(
+            OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins(), TIMEOUT_MILLIS);
+    var majority = reachesMajority();
+    return Future.join(node, cluster, shards, files, majority)
+        .otherwiseEmpty()
+        .map(_ -> {
+          if (node.succeeded() && node.result().stopping()) {
+            return unready("stopping", "the node is finishing its requests");
+          }
+          if (node.failed()) {
+            return unreadyAfterGrace("starting", "the node does not report its state");
+          }
+          if (!node.result().ready()) {
+            return unready("starting", "not all services have started");
+          }
+          var fenceCode = cluster.succeeded() ? cluster.result().fenceCode() : null;
+          if (fenceCode != null) {
+            return unready("fenced", describeFence(fenceCode));
+          }
+          if (cluster.failed() || majority.failed()) {
+            return unreadyAfterGrace("unavailable", "the database does not respond");
+          }
+          if (!majority.result()) {
+            return unreadyAfterGrace("unavailable", "fewer than half of the nodes are reachable");
+          }
+          if (!isAnyOnline(shards) && !isAnyOnline(files)) {
+            return unreadyAfterGrace("unavailable", "no origin is usable");
+          }
+          graceEndNanos = env.nanos() + GRACE_PERIOD.toNanos();
+          return response(RestResponse.OK, "ready", null);
+        });
+  }
+
+  private static String describeFence(String code) {
+    return code.equals(FenceCode.UNFOUNDED.label())
+        ? "the catalog is unfounded; for a new store, run 'kintsugi cluster found'"
+        : "the catalog is fenced (" + code + "); run 'kintsugi catalog' for details";
+  }
+
+  private static boolean isAnyOnline(Future<Origins> list) {
+    return list.succeeded() && list.result().origins().stream().anyMatch(OriginState::online);
+  }
+
+  private Future<Boolean> reachesMajority() {
+    if (!env.bus().isClustered()) {
+      return Future.succeededFuture(true);
+    }
+    return env.bus()
+        .request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows(), TIMEOUT_MILLIS)
+        .map(nodes ->
+            2L * (env.bus().reachablePeers().size() + 1)
+                >= nodes.rows().stream().filter(NodeRow::live).count());
+  }
+
+  private RestResponse unreadyAfterGrace(String status, String reason) {
+    return env.nanos() - graceEndNanos < 0
+        ? response(RestResponse.OK, "ready", null)
+        : unready(status, reason);
+  }
+
+  private RestResponse unready(String status, String reason) {
+    graceEndNanos = env.nanos();
+    return response(RestResponse.UNAVAILABLE, status, reason);
+  }
+
+  private static RestResponse response(int code, String status, @Nullable String reason) {
+    var body = new JsonObject().put("status", status);
+    return new RestResponse.RawJson(code, reason == null ? body : body.put("reason", reason));
+  }
+}

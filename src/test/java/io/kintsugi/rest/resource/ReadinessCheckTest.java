@@ -1,0 +1,128 @@
+package io.kintsugi.rest.resource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.support.RestResponse;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/// Tests when `/readyz` fails, and with which reason (D5).
+class ReadinessCheckTest {
+  private final Vertx vertx = Vertx.vertx();
+  private final SimulatedTime env = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
+  private final ReadinessCheck check = new ReadinessCheck(env);
+  private volatile boolean databaseUp = true;
+  private volatile boolean stopping;
+  private volatile @Nullable String fenceCode;
+  private volatile HealthStatus diskHealth = HealthStatus.HEALTHY;
+
+  @BeforeEach
+  void startReady() {
+    var bus = env.bus();
+    bus.handle(
+        MemberContract.GET_NODE,
+        _ ->
+            Future.succeededFuture(
+                new NodeInfo("n1", "1", Instant.EPOCH, true, stopping, List.of(), Map.of())));
+    bus.handle(
+        CatalogOriginContract.GET_CLUSTER,
+        _ ->
+            databaseUp
+                ? Future.succeededFuture(new Cluster("id", Instant.EPOCH, false, fenceCode))
+                : Future.failedFuture("connection refused"));
+    bus.handle(
+        OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(List.of(disk()))));
+    bus.handle(
+        OriginFileReadContract.LIST_FILE_ORIGINS,
+        _ -> Future.succeededFuture(new Origins(List.of())));
+    bus.registered().await();
+    assertThat(probe()).startsWith("200");
+  }
+
+  @AfterEach
+  void close() {
+    vertx.close().await();
+  }
+
+  private OriginState disk() {
+    return new OriginState(
+        "a",
+        OriginKind.LOCAL,
+        "/a",
+        "a",
+        100,
+        diskHealth,
+        MarkerState.OURS,
+        "0",
+        true,
+        1,
+        1,
+        1,
+        1,
+        1,
+        0,
+        Instant.EPOCH,
+        null,
+        null,
+        List.of());
+  }
+
+  private String probe() {
+    var response = (RestResponse.RawJson) check.check().await();
+    return response.status() + " " + response.body();
+  }
+
+  @Test
+  void databaseOutageFailsOnlyOnceItLasts() {
+    databaseUp = false;
+    env.advance(Duration.ofSeconds(4));
+    assertThat(probe()).startsWith("200");
+    env.advance(Duration.ofSeconds(1));
+    assertThat(probe()).startsWith("503").contains("database does not respond");
+    databaseUp = true;
+    assertThat(probe()).startsWith("200");
+  }
+
+  @Test
+  void failsWithoutUsableOrigin() {
+    diskHealth = HealthStatus.UNHEALTHY;
+    env.advance(Duration.ofSeconds(5));
+    assertThat(probe()).startsWith("503").contains("no origin is usable");
+  }
+
+  @Test
+  void fenceFailsAtOnceAndEndsTheGracePeriod() {
+    fenceCode = "behind";
+    assertThat(probe()).startsWith("503").contains("fenced (behind)");
+    databaseUp = false;
+    assertThat(probe()).startsWith("503");
+  }
+
+  @Test
+  void stoppingFailsAtOnce() {
+    stopping = true;
+    assertThat(probe()).startsWith("503").contains("stopping");
+  }
+}
