@@ -34,7 +34,8 @@ components:
              retention, journal-maintenance, journal-writer-check, backfill, tree-mirror,
              tree-verification, tree-heal, tree-write-replay, tree-upload-cleanup, alert-evaluation,
              alert-purge, outage-check, move-planning, tree-corruption-sync, origin-relocation,
-             credential-file-check, credential-purge, metrics-history, analytics-rollup,
+             credential-file-check, credential-purge, clock-check,
+             metrics-history, analytics-rollup,
              temp-file-sweep]
         subject:
           type: [string, "null"]

@@ -1,5 +1,6 @@
 package io.kintsugi.access;
 
+import io.kintsugi.core.Schedules;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
@@ -50,7 +51,7 @@ final class BrowserSessionCodec {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session is not valid. Sign in again.")
           .withCause(e);
     }
-    if (!clock.instant().isBefore(content.expires())) {
+    if (Schedules.isDue(content.expires().minus(LIFETIME), LIFETIME, clock.instant())) {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session has expired. Sign in again.");
     }
     return content;

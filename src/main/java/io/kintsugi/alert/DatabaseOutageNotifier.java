@@ -1,5 +1,6 @@
 package io.kintsugi.alert;
 
+import io.kintsugi.core.Schedules;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -95,7 +96,7 @@ final class DatabaseOutageNotifier {
             AlertContract.OUTAGE_CLAIMED,
             claim -> {
               if (!claim.node().equals(env.node())) {
-                claimedElsewhereUntil = env.clock().instant().plus(CLAIM_VALIDITY);
+                claimedElsewhereUntil = env.monotonicNow().plus(CLAIM_VALIDITY);
               }
             });
     probe();
@@ -132,8 +133,8 @@ final class DatabaseOutageNotifier {
     if (known == null || !known.rule().enabled()) {
       return Future.succeededFuture();
     }
-    boolean due = !now.isBefore(since.plusMillis(known.rule().forMillis()).plus(standbyDelay));
-    if (outage == null && due && now.isAfter(claimedElsewhereUntil)) {
+    boolean due = Schedules.isDue(since, standbyDelay.plusMillis(known.rule().forMillis()), now);
+    if (outage == null && due && env.monotonicNow().isAfter(claimedElsewhereUntil)) {
       var alert =
           AlertBuilder.pending(AlertIds.next(env.random()), known.rule(), Map.of(), 0, since)
               .fire(now)

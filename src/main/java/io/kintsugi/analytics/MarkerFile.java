@@ -14,9 +14,9 @@ record MarkerFile(Path path) {
     return Files.exists(path);
   }
 
-  /// Writes `text` unless the file exists, and returns the file's content.
+  /// Writes `text` unless the file has content, and returns the file's content.
   String writeOnce(String text) throws IOException {
-    if (!exists()) {
+    if (!exists() || Files.size(path) == 0) {
       var directory = Files.createDirectories(requireNonNull(path.getParent()));
       var temporary = directory.resolve(path.getFileName() + ".tmp");
       Files.writeString(temporary, text + "\n");

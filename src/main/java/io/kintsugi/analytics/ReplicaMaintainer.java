@@ -1,5 +1,6 @@
 package io.kintsugi.analytics;
 
+import io.kintsugi.common.job.ClockGuard;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.analytics.store.PartitionCommand;
@@ -85,7 +86,7 @@ final class ReplicaMaintainer {
         });
     bus.handle(AnalyticsWorkerContract.EXCLUDE_WORKER.at(storage.member()), this::exclude);
     env.after(Duration.ofMillis(config.getLong("startDelayMillis", 0L)), this::tick);
-    new PeriodicJob(env, TaskKind.ANALYTICS_ROLLUP, this::rollUp)
+    new PeriodicJob(env, TaskKind.ANALYTICS_ROLLUP, () -> ClockGuard.run(env, this::rollUp))
         .every(setting("rollUpMillis", Duration.ofHours(1)))
         .withBackoff()
         .stalledAfter(Duration.ofHours(1))
@@ -144,6 +145,8 @@ final class ReplicaMaintainer {
                 inspection.freeBytes(),
                 replicas,
                 counters.get()));
+    // The storage may come back without its partitions.
+    founderKnown &= inspection.problem() == null;
     if (inspection.problem() == null && !founderKnown && !founding) {
       found();
     }
@@ -241,8 +244,7 @@ final class ReplicaMaintainer {
     };
   }
 
-  /// While the retention policy cannot be read, samples are rolled up but not deleted. Without the
-  /// retention policy, rolls up but expires nothing, and then fails.
+  /// Without the retention policy, rolls up but expires nothing, and then fails.
   private Future<?> rollUp() {
     var configured = config.getLong("hourRetentionMillis");
     var retentionMillis =

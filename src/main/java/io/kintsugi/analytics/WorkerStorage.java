@@ -1,5 +1,10 @@
 package io.kintsugi.analytics;
 
+import java.nio.channels.OverlappingFileLockException;
+import java.io.FileNotFoundException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.analytics.raft.BusRaftRpcType;
 import io.kintsugi.analytics.raft.ReplicaSet;
 import io.kintsugi.contract.analytics.AnalyticsContract;
@@ -24,12 +29,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Owns a worker's directory and keeps its [ReplicaSet] running. After a storage failure, such as a
-/// full disk, it closes the replicas and opens them again, which replays their logs.
+/// full disk, it closes the replicas and opens them again, which replays their logs. Files
+/// that keep failing are set aside: first the database, which the logs restore, and then, if no other
+/// worker depends on them, the logs.
 ///
 /// The synchronized methods block and are called off the event loop.
 final class WorkerStorage {
   private static final Logger LOG = LoggerFactory.getLogger(WorkerStorage.class);
-  private static final long REOPEN_DELAY_NANOS = Duration.ofSeconds(5).toNanos();
+  private static final int FAILURES_BEFORE_REPAIR = 3;
+
+  /// Replicas that run this long have recovered from earlier failures.
+  private static final long RECOVERY_NANOS = Duration.ofMinutes(10).toNanos();
+
   private static final long SIZE_INTERVAL_NANOS = Duration.ofSeconds(10).toNanos();
 
   /// What [#inspect] found.
@@ -44,6 +55,7 @@ final class WorkerStorage {
   private final Path directory;
   private final ReplicaSet.Settings settings;
   private final long reserveBytes;
+  private final long reopenDelayNanos;
   private final BusRaftRpcType.Sender sender;
   private final Runnable onLeaderChanged;
   private final MarkerFile founded;
@@ -54,6 +66,7 @@ final class WorkerStorage {
   private long nextOpenNanos;
   private long nextSizeNanos;
   private long raftBytes;
+  private int consecutiveFailures;
   private boolean stopped;
 
   /// Blocks while it reads or creates the worker's identity. The replicas are opened later.
@@ -68,6 +81,7 @@ final class WorkerStorage {
     this.onLeaderChanged = onLeaderChanged;
     directory = Path.of(config.getString("directory")).toAbsolutePath();
     reserveBytes = config.getLong("reserveBytes", 256_000_000L);
+    reopenDelayNanos = Duration.ofMillis(config.getLong("reopenDelayMillis", 5_000L)).toNanos();
     settings =
         new ReplicaSet.Settings(
             directory.resolve("raft"),
@@ -137,12 +151,19 @@ final class WorkerStorage {
       var failure = open == null ? null : open.findFailure();
       if (failure != null) {
         fail(failure);
+        repairIfPersistent();
       } else if (open != null) {
+        if (env.nanos() - nextOpenNanos > RECOVERY_NANOS) {
+          consecutiveFailures = 0;
+        }
         status = open.status(env.clock().instant());
       }
     } catch (IOException | SQLException | RuntimeException | LinkageError e) {
       LOG.debug("Analytics storage failed", e);
       fail(e.toString());
+      if (mayBeDamage(e)) {
+        repairIfPersistent();
+      }
     }
     long freeBytes = directory.toFile().getUsableSpace();
     var problem = replicas == null ? closedReason : null;
@@ -175,7 +196,49 @@ final class WorkerStorage {
       LOG.error("Analytics storage failed and will be reopened cause=\"{}\"", reason);
     }
     close(reason);
-    nextOpenNanos = env.nanos() + REOPEN_DELAY_NANOS;
+    nextOpenNanos = env.nanos() + reopenDelayNanos;
+  }
+
+  /// Excludes failures that new files would have too: those of permissions, descriptors, locks,
+  /// memory and DuckDB's library.
+  private static boolean mayBeDamage(Throwable failure) {
+    for (var cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof FileSystemException
+          || cause instanceof FileNotFoundException
+          || cause instanceof OverlappingFileLockException
+          || cause instanceof Error) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void repairIfPersistent() {
+    if (directory.toFile().getUsableSpace() < reserveBytes) {
+      return;
+    }
+    consecutiveFailures++;
+    try {
+      if (consecutiveFailures == FAILURES_BEFORE_REPAIR) {
+        // The write-ahead log goes first, so that a crash cannot pair it with a new database.
+        setAside(Path.of(settings.databaseFile() + ".wal"));
+        setAside(settings.databaseFile());
+      } else if (consecutiveFailures == 2 * FAILURES_BEFORE_REPAIR && !env.bus().isClustered()) {
+        Files.deleteIfExists(founded.path());
+        setAside(settings.raftDirectory());
+      }
+    } catch (IOException e) {
+      LOG.error("Cannot set damaged analytics files aside cause=\"{}\"", e.toString());
+    }
+  }
+
+  private static void setAside(Path path) throws IOException {
+    if (Files.exists(path)) {
+      var target = Path.of(path + ".damaged");
+      OwnerOnlyFiles.deleteRecursively(target);
+      OwnerOnlyFiles.renameDurably(path, target);
+      LOG.error("Set damaged analytics files aside path={}", target);
+    }
   }
 
   private void close(String reason) {

@@ -41,7 +41,7 @@ public final class OfflineCacheClient {
   /// @param remote whether any of the content is on a remote origin
   public Future<Optional<CacheWriteTee>> openTee(
       String id, long sizeBytes, BooleanSupplier remote) {
-    if (disabled || env.clock().instant().isBefore(retryAt)) {
+    if (disabled || env.monotonicNow().isBefore(retryAt)) {
       return NO_TEE;
     }
     boolean isRemote = remote.getAsBoolean();
@@ -58,7 +58,7 @@ public final class OfflineCacheClient {
               : Optional.<CacheWriteTee>empty();
         })
         .recover(_ -> {
-          retryAt = env.clock().instant().plus(FAILURE_BACKOFF);
+          retryAt = env.monotonicNow().plus(FAILURE_BACKOFF);
           return NO_TEE;
         });
   }

@@ -1,5 +1,10 @@
 package io.kintsugi.member;
 
+import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.common.job.PeriodicJob;
+import java.time.Duration;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.core.VertxEnvironment;
@@ -9,6 +14,8 @@ import java.time.Instant;
 
 /// Serves the local node's deployment state and log levels, and administers the cluster's nodes.
 public final class MemberVerticle extends VerticleBase {
+  private static final Duration CLOCK_CHECK_INTERVAL = Duration.ofSeconds(10);
+
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
@@ -24,6 +31,13 @@ public final class MemberVerticle extends VerticleBase {
     env.bus().handle(ClusterContract.LIST_NODES, nodes::list);
     env.bus().handle(ClusterContract.DRAIN_NODE, nodes::drain);
     env.bus().handle(ClusterContract.REMOVE_NODE, nodes::remove);
+    new PeriodicJob(
+            env,
+            TaskKind.CLOCK_CHECK,
+            () -> env.bus().request(CatalogClockContract.CORRECT_TIMES, new CorrectTimes()))
+        .every(CLOCK_CHECK_INTERVAL)
+        .start()
+        .runNow();
     return env.bus().registered();
   }
 }

@@ -39,7 +39,7 @@ final class SeriesStore {
   private static final class StoredSeries {
     final Map<String, String> labels;
     final double[] values = new double[FINE_SLOTS + COARSE_SLOTS];
-    final long firstSeenMillis;
+    long firstSeenMillis;
     long lastSeenMillis;
 
     StoredSeries(Map<String, String> labels, long nowMillis) {
@@ -56,6 +56,10 @@ final class SeriesStore {
 
   /// Records one sample of every series, and returns the number of series that did not fit.
   int add(long nowMillis, List<MetricSample> samples) {
+    long stepMillis = sampleCount == 0 ? 0 : nowMillis - times[fineSlot(sampleCount - 1)];
+    if (stepMillis < 0) {
+      shiftTimes(stepMillis);
+    }
     int fine = fineSlot(sampleCount);
     // Between coarse samples, both writes go to the fine slot.
     int coarse = sampleCount % COARSE_STEP == 0 ? coarseSlot(sampleCount / COARSE_STEP) : fine;
@@ -83,6 +87,17 @@ final class SeriesStore {
       series.lastSeenMillis = nowMillis;
     }
     return dropped;
+  }
+
+  /// Moves the history along with a clock that went back, so that windows keep their length.
+  private void shiftTimes(long stepMillis) {
+    Arrays.setAll(times, slot -> times[slot] + stepMillis);
+    for (var family : byName.values()) {
+      for (var series : family.values()) {
+        series.firstSeenMillis += stepMillis;
+        series.lastSeenMillis += stepMillis;
+      }
+    }
   }
 
   private @Nullable StoredSeries findOrCreate(MetricSample sample, long nowMillis) {

@@ -1,5 +1,6 @@
 package io.kintsugi.retention;
 
+import io.kintsugi.core.Schedules;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.TaskSummary;
@@ -58,6 +59,7 @@ final class RetentionSweep {
   private final long epoch;
   private final Runnable onProgress;
   private final Instant started;
+  private final long startedNanos;
   private final Map<ExpiryKind, ExpiryTotal> totals = new EnumMap<>(ExpiryKind.class);
   private final List<ExpiredItem> examples = new ArrayList<>();
   private SweepState state = SweepState.RUNNING;
@@ -81,6 +83,7 @@ final class RetentionSweep {
     this.dryRun = dryRun;
     this.epoch = epoch;
     started = env.clock().instant();
+    startedNanos = env.nanos();
   }
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
@@ -208,6 +211,10 @@ final class RetentionSweep {
   private void sweepPage(ExpirePage request, Promise<Void> done) {
     if (dryRun && env.clock().instant().isAfter(started.plus(DRY_RUN_LIMIT))) {
       end(SweepState.TRUNCATED);
+    }
+    if (Schedules.isInFuture(env.clock().instant(), started.plusNanos(env.nanos() - startedNanos))) {
+      // The clock has jumped forward, and is checked before the next sweep.
+      cancel();
     }
     if (!isRunning()) {
       done.complete();

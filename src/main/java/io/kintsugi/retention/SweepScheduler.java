@@ -1,5 +1,6 @@
 package io.kintsugi.retention;
 
+import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.TaskKind;
@@ -22,7 +23,7 @@ final class SweepScheduler {
 
   SweepScheduler(LeaseTerm term) {
     this.term = term;
-    job = new PeriodicJob(term, TaskKind.RETENTION, this::sweep);
+    job = new PeriodicJob(term, TaskKind.RETENTION, () -> ClockGuard.run(term, this::sweep));
   }
 
   void start(Duration firstDelay, Duration period) {
@@ -37,7 +38,8 @@ final class SweepScheduler {
           // A cancelled sweep may still be finishing its last page.
           return job.awaitRun()
               .compose(_ -> {
-                job.runNow();
+                // An operator who asks for a sweep vouches for the clock.
+                job.runNow(this::sweep);
                 return report();
               });
         });

@@ -1,5 +1,7 @@
 package io.kintsugi.scan;
 
+import java.time.Duration;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
@@ -49,8 +51,8 @@ public final class AutoScanPolicy {
       Instant now,
       Collection<OpenScan> openScans,
       double random) {
-    var dueAt = lastEnded.plusMillis(policy.defaultScanIntervalMillis());
-    if (now.isBefore(dueAt) || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
+    var interval = Duration.ofMillis(policy.defaultScanIntervalMillis());
+    if (!Schedules.isDue(lastEnded, interval, now) || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
       return null;
     }
     var mode = random < policy.deepScanProbability() ? ScanMode.DEEP : policy.defaultScanMode();

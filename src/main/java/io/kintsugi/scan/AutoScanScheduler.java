@@ -1,5 +1,7 @@
 package io.kintsugi.scan;
 
+import java.time.Duration;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
@@ -93,8 +95,8 @@ final class AutoScanScheduler {
     if (policies == null || ended == null) {
       return null;
     }
-    var due = ended.plusMillis(policies.scan().defaultScanIntervalMillis());
-    return env.clock().instant().isBefore(due)
+    var interval = Duration.ofMillis(policies.scan().defaultScanIntervalMillis());
+    return !Schedules.isDue(ended, interval, env.clock().instant())
         ? null
         : runs.stream()
             .filter(

@@ -50,7 +50,7 @@ final class VerificationAgeMonitor {
   void tick(ScanPolicy policy) {
     var now = env.clock().instant();
     boolean checkDue =
-        !now.isBefore(nextCheck) || !policy.maxVerificationAgeMillis().equals(maxAges);
+        !env.monotonicNow().isBefore(nextCheck) || !policy.maxVerificationAgeMillis().equals(maxAges);
     if (measuring || !(checkDue || outdated)) {
       return;
     }
@@ -69,9 +69,7 @@ final class VerificationAgeMonitor {
           if (checkDue) {
             long intervalMillis = Collections.min(maxAges.values()) / CHECKS_PER_MAX_AGE;
             nextCheck =
-                env.clock()
-                    .instant()
-                    .plusMillis(Math.min(MAX_CHECK_INTERVAL_MILLIS, intervalMillis));
+                env.monotonicNow().plusMillis(Math.min(MAX_CHECK_INTERVAL_MILLIS, intervalMillis));
             if (measured.stream().anyMatch(bucket -> !bucket.age().due().isEmpty())) {
               onDataDue.run();
             }
@@ -79,7 +77,7 @@ final class VerificationAgeMonitor {
         })
         .onFailure(cause -> {
           ages = null;
-          nextCheck = env.clock().instant().plus(RETRY_DELAY);
+          nextCheck = env.monotonicNow().plus(RETRY_DELAY);
           LOG.warn(
               "Failed to measure verification ages error={}", KintsugiException.from(cause).text());
         })

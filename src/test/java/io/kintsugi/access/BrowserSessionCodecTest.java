@@ -58,4 +58,9 @@ class BrowserSessionCodecTest {
       assertRejected(codec(keys, START), forged);
     }
   }
+
+  @Test
+  void rejectsSessionThatWasOpenedWhileTheClockWasAhead() {
+    assertRejected(codec(keys, START.minusSeconds(3_600)), secret);
+  }
 }

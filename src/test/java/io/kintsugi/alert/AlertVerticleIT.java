@@ -326,6 +326,23 @@ class AlertVerticleIT {
   }
 
   @Test
+  void retryThatWasScheduledWhileTheClockWasAheadIsDue() throws Exception {
+    webhook.status = 503;
+    originUp = 0;
+    await().atMost(TIMEOUT).until(() -> channel("hook").lastError() != null);
+    vertx.undeploy(deployment).await();
+    try (var connection = database.connect();
+        var sql = connection.createStatement()) {
+      sql.execute(
+          "UPDATE alert.outbox SET next_attempt_at = now() + interval '10 years',"
+              + " claimed_until = now() + interval '10 years'");
+    }
+    webhook.status = 200;
+    deploy("node-1");
+    webhook.awaitAccepted(FIRING);
+  }
+
+  @Test
   void rejectedNotificationDoesNotBlockLaterOnes() {
     webhook.status = 400;
     originUp = 0;

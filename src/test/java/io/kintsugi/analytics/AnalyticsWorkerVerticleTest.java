@@ -1,5 +1,6 @@
 package io.kintsugi.analytics;
 
+import java.nio.file.StandardOpenOption;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -167,6 +168,48 @@ class AnalyticsWorkerVerticleTest {
         .bus()
         .handle(RetentionContract.GET_RETENTION_POLICY, _ -> Future.succeededFuture(policy));
     awaitCount(0);
+  }
+
+  @Test
+  @Tag("slow")
+  void singleWorkerRepairsDamagedFiles() throws IOException {
+    var node = Vertx.vertx();
+    try {
+      node.deployVerticle(new AnalyticsControlVerticle()).await();
+      client = TestBusClient.deploy(node);
+      var config = JsonObject.of("reopenDelayMillis", 0);
+      var deployment = deployWorker(node, "1", config);
+      awaitWorkers(1, ReplicaStatus::leads);
+      ingest(1);
+
+      node.undeploy(deployment).await();
+      Files.writeString(directory.resolve("1/samples.duckdb"), "");
+      damageRaftFiles("log_inprogress", "torn entry", StandardOpenOption.APPEND);
+      deployment = deployWorker(node, "1", config);
+      await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve("1/samples.duckdb.damaged")));
+      awaitCount(16);
+      assertThat(directory.resolve("1/raft.damaged")).doesNotExist();
+
+      node.undeploy(deployment).await();
+      damageRaftFiles("raft-meta", "", StandardOpenOption.TRUNCATE_EXISTING);
+      deployWorker(node, "1", config);
+      await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve("1/raft.damaged")));
+      awaitCount(0);
+      ingest(2);
+      awaitCount(16);
+    } finally {
+      node.close().await();
+    }
+  }
+
+  private void damageRaftFiles(String prefix, String text, StandardOpenOption mode) throws IOException {
+    try (var files = Files.walk(directory.resolve("1/raft"))) {
+      var matching = files.filter(file -> file.toFile().getName().startsWith(prefix)).toList();
+      assertThat(matching).isNotEmpty();
+      for (var file : matching) {
+        Files.writeString(file, text, mode);
+      }
+    }
   }
 
   @Test

@@ -45,6 +45,8 @@ class CatalogFenceIT {
           "RELEASE_LEASE",
           "CHECK_LEASE_EPOCH",
           "RENEW_NODE",
+          "CORRECT_TIMES",
+          "CHECK_CLOCK",
           "LIST_NODE_ROWS",
           "DROP_NODE",
           // Origins must start before their journals can be read.

@@ -743,6 +743,24 @@ class CatalogRebuildIT {
   }
 
   @Test
+  @DisplayName("G1: a bucket that was created while the clock was ahead does not prevent an import")
+  void timeInTheFutureDoesNotBlockImport() {
+    try (var original = new CatalogFixture();
+        var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
+      original.createBucket("bbb");
+      var write = original.commitRequest(original.openSession(), "bbb", "k", WritePrecondition.NONE);
+      rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
+      replay(rebuilt, changes(original, 0), new Random(1));
+      rebuilt.sql("UPDATE bucket SET created = now() + interval '10 years'");
+      var tomorrow = Instant.now().plusSeconds(86_400);
+      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(write, tomorrow)).reason())
+          .as("the clock may be behind")
+          .contains("modified later");
+      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(write, Instant.now())).reason()).isNull();
+    }
+  }
+
+  @Test
   @DisplayName("G1: restriping an older version does not prevent an import")
   void restripeDoesNotBlockImport() {
     try (var original = new CatalogFixture();

@@ -95,4 +95,13 @@ class SeriesStoreTest {
     assertThat(store.add(86_400_001, samples.subList(SeriesStore.MAX_SERIES, samples.size())))
         .isZero();
   }
+
+  @Test
+  void windowsKeepTheirLengthWhenTheClockGoesBack() {
+    record(100, 1, 1, 1);
+    nowMillis -= 315_360_000_000L;
+    record(2, 2);
+    assertThat(value(Aggregation.MAX, 30_000)).isEqualTo(2);
+    assertThat(aggregate(Aggregation.MAX, 30_000).getFirst().partial()).isFalse();
+  }
 }

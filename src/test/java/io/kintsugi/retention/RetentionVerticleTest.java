@@ -1,5 +1,7 @@
 package io.kintsugi.retention;
 
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
+import io.kintsugi.contract.catalog.CatalogClockContract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -161,5 +163,15 @@ class RetentionVerticleTest {
     leases.otherHolder = "other/1";
     deploy();
     await().during(Duration.ofMillis(300)).until(pages::isEmpty);
+  }
+
+  @Test
+  void onlyARequestedSweepRunsWhileTheClockIsInDoubt() {
+    bus.handle(CatalogClockContract.CHECK_CLOCK, _ -> Future.succeededFuture(new ClockVerdict("jumped")));
+    deploy();
+    await().until(() -> job().state() == TaskState.WAITING);
+    assertThat(pages).isEmpty();
+    call(RetentionContract.START_SWEEP);
+    await().until(() -> !pages.isEmpty());
   }
 }

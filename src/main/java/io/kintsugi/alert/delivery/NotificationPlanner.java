@@ -1,5 +1,6 @@
 package io.kintsugi.alert.delivery;
 
+import io.kintsugi.core.Schedules;
 import io.kintsugi.alert.rule.AlertLabels;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;
@@ -111,10 +112,10 @@ public final class NotificationPlanner {
 
   private boolean needsReminder(
       ChannelSettings channel, Alert alert, Map<String, Instant> notified) {
-    var age = Duration.between(notified.getOrDefault(alert.id(), now), now);
+    var last = notified.getOrDefault(alert.id(), now);
     return channel.type() == ChannelType.ALERTMANAGER
-        ? age.compareTo(ALERTMANAGER_REPEAT_INTERVAL) >= 0
-        : alert.acknowledgedAt() == null && age.compareTo(repeatInterval) >= 0;
+        ? Schedules.isDue(last, ALERTMANAGER_REPEAT_INTERVAL, now)
+        : alert.acknowledgedAt() == null && Schedules.isDue(last, repeatInterval, now);
   }
 
   /// Lists the changed alerts first.

@@ -1,5 +1,6 @@
 package io.kintsugi.alert.rule;
 
+import io.kintsugi.core.Schedules;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.MetricsContract.SeriesValue;
@@ -228,6 +229,6 @@ public final class RuleEngine {
   }
 
   private boolean hasElapsed(Instant since, long millis) {
-    return !now.isBefore(since.plusMillis(millis));
+    return Schedules.isDue(since, Duration.ofMillis(millis), now);
   }
 }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// Stores the queue of notifications, and which alerts each channel has been told about.
 public final class OutboxRepository {
   /// Only the oldest notification of a channel is eligible, so a resolution cannot overtake the
-  /// notification that it resolves.
+  /// notification that it resolves. No retry or claim lasts ten minutes unless the clock went back.
   private static final String CLAIM =
       """
       UPDATE outbox
@@ -27,7 +27,9 @@ public final class OutboxRepository {
        WHERE id IN (SELECT min(o.id) FROM outbox o JOIN channel c ON c.name = o.channel
                      WHERE o.state = 'pending' AND (c.settings ->> 'enabled')::boolean
                      GROUP BY o.channel)
-         AND state = 'pending' AND next_attempt_at <= now() AND claimed_until <= now()
+         AND state = 'pending'
+         AND (next_attempt_at <= now() OR next_attempt_at > now() + interval '10 minutes')
+         AND (claimed_until <= now() OR claimed_until > now() + interval '10 minutes')
       RETURNING id, attempts, notification
       """;
 

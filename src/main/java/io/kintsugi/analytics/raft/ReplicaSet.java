@@ -109,6 +109,7 @@ public final class ReplicaSet implements AutoCloseable {
                       onLeaderChanged))
               .build();
       built.start();
+      requireLogsCoverTables(built, opened);
     } catch (IOException | RuntimeException e) {
       try (opened;
           var _ = built) {
@@ -116,6 +117,20 @@ public final class ReplicaSet implements AutoCloseable {
       }
     }
     server = built;
+  }
+
+  /// Tables that are ahead of a shortened log would skip new entries as already applied.
+  private static void requireLogsCoverTables(RaftServer server, SampleDatabase database)
+      throws IOException {
+    for (var group : server.getGroupIds()) {
+      long applied = database.partition(partitionOf(group)).appliedIndex();
+      var division = server.getDivision(group);
+      var snapshot = division.getStateMachine().getLatestSnapshot();
+      if (applied >= division.getRaftLog().getNextIndex()
+          && (snapshot == null || applied > snapshot.getIndex())) {
+        throw new IOException("The log of partition " + partitionOf(group) + " has lost entries");
+      }
+    }
   }
 
   private static RaftProperties properties(Settings settings) {
@@ -133,6 +148,9 @@ public final class ReplicaSet implements AutoCloseable {
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf("2MB"));
     RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.ONE_MB);
     RaftServerConfigKeys.Log.Appender.setRetryPolicy(properties, "10ms,5, 250ms,2000000000");
+    // Cuts off an entry that a power cut has torn, instead of refusing the log.
+    RaftServerConfigKeys.Log.setCorruptionPolicy(
+        properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf("2049KB"));
     RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("4MB"));
     RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.ONE_MB);

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.cluster;
 
+import io.kintsugi.contract.catalog.CatalogClockContract;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
@@ -7,7 +8,7 @@ import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 
-/// Registers the methods for leases and the nodes of a cluster.
+/// Registers the methods for leases, the clock and the nodes of a cluster.
 public final class CatalogClusterHandlers {
   private CatalogClusterHandlers() {}
 
@@ -18,6 +19,10 @@ public final class CatalogClusterHandlers {
     dispatcher.handle(
         CatalogLeaseContract.ACQUIRE_PERMANENT_LEASE, IGNORE_FENCE, leases::acquirePermanently);
     dispatcher.handle(CatalogLeaseContract.RELEASE_LEASE, IGNORE_FENCE, leases::release);
+    // A lease in the future would keep the journal from lifting the fence.
+    var clock = new ClockRepository(databases.general(), dispatcher.env());
+    dispatcher.handle(CatalogClockContract.CORRECT_TIMES, IGNORE_FENCE, clock::correct);
+    dispatcher.handle(CatalogClockContract.CHECK_CLOCK, IGNORE_FENCE, clock::check);
     var nodes = new NodeRepository(databases.leases());
     dispatcher.handle(CatalogNodeContract.RENEW_NODE, IGNORE_FENCE, nodes::renew);
     dispatcher.handle(CatalogNodeContract.LIST_NODE_ROWS, IGNORE_FENCE, nodes::list);

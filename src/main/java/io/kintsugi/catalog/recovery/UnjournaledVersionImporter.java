@@ -26,17 +26,20 @@ import org.jspecify.annotations.Nullable;
 /// dated at the start of the write, so that later versions of the key can still be imported.
 final class UnjournaledVersionImporter {
   /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
-  /// segment does not count as a change.
+  /// segment does not count as a change. Nor does a time in the future: it dates from when the
+  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind.
   private static final String FIND_LATER_CHANGE =
       """
-      SELECT 1 FROM bucket WHERE bucket_id = $1 AND created > $3
+      WITH later AS (
+        SELECT tstzrange($3, CASE WHEN $3 <= now() THEN now() + interval '1 hour' END, '()') AS times)
+      SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND created <@ times
       UNION ALL
-      SELECT 1 FROM version v LEFT JOIN segment s
+      SELECT 1 FROM later, version v LEFT JOIN segment s
           ON (s.write_id = v.version_id OR s.owner_id = v.version_id)
        WHERE v.bucket_id = $1 AND v.key = $2
-         AND (v.created > $3
-           OR (s.deleted_at > $3 AND NOT s.restriped)
-           OR (s.created > $3 AND NOT EXISTS (
+         AND (v.created <@ times
+           OR (s.deleted_at <@ times AND NOT s.restriped)
+           OR (s.created <@ times AND NOT EXISTS (
                 SELECT FROM segment r
                  WHERE r.restriped AND r.ordinal = s.ordinal AND r.deleted_at <= s.created
                    AND r.write_id <> s.write_id AND r.owner_id = s.owner_id

@@ -34,6 +34,7 @@ public enum TaskKind implements LabeledEnum {
   ORIGIN_RELOCATION(Scope.NODE, "origin"),
   CREDENTIAL_FILE_CHECK(Scope.NODE, "access"),
   CREDENTIAL_PURGE(Scope.NODE, "access"),
+  CLOCK_CHECK(Scope.NODE, "member"),
   METRICS_HISTORY(Scope.NODE, "metrics"),
   ANALYTICS_ROLLUP(Scope.NODE, "worker"),
 

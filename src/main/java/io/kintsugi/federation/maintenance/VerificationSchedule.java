@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
@@ -21,21 +22,25 @@ final class VerificationSchedule {
   /// Returns null if scheduled verification is disabled.
   ///
   /// @param last the latest verification, or null if there is none
-  static @Nullable Instant nextVerification(Tree tree, @Nullable Verification last) {
+  static @Nullable Instant nextVerification(Tree tree, @Nullable Verification last, Instant now) {
     long everyMillis = tree.effectiveMaintenance().verifyEveryMillis();
     if (everyMillis == MaintenancePolicy.NEVER) {
       return null;
     }
     if (last == null) {
-      return tree.created().plus(INITIAL_DELAY);
+      return dueAt(tree.created(), INITIAL_DELAY, now);
     }
     var ended = last.ended();
-    return ended == null ? last.started() : ended.plusMillis(everyMillis);
+    return ended == null ? last.started() : dueAt(ended, Duration.ofMillis(everyMillis), now);
+  }
+
+  private static Instant dueAt(Instant event, Duration interval, Instant now) {
+    return Schedules.isInFuture(event, now) ? now : event.plus(interval);
   }
 
   /// Returns false for a verification of an earlier tree with the same name.
-  static boolean belongsTo(Tree tree, Verification verification) {
-    return !verification.started().isBefore(tree.created());
+  static boolean belongsTo(Tree tree, Verification verification, Instant now) {
+    return !verification.started().isBefore(tree.created()) || Schedules.isInFuture(tree.created(), now);
   }
 
   /// @param retryDelay the shortest backoff among the keys that failed, or null if none did

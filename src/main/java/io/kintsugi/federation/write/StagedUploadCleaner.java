@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.job.ClockGuard;
 import static io.kintsugi.contract.TreeWriteContract.STAGING_BUCKET;
 
 import io.kintsugi.common.job.PeriodicJob;
@@ -28,7 +29,7 @@ public final class StagedUploadCleaner {
   private StagedUploadCleaner() {}
 
   public static void start(RuntimeEnvironment env) {
-    new PeriodicJob(env, TaskKind.TREE_UPLOAD_CLEANUP, () -> deleteExpired(env))
+    new PeriodicJob(env, TaskKind.TREE_UPLOAD_CLEANUP, () -> ClockGuard.run(env, () -> deleteExpired(env)))
         .every(INTERVAL)
         .withBackoff()
         .start();

@@ -145,7 +145,7 @@ public final class OutageMonitor {
   }
 
   public void start() {
-    nextTrimAt = env.clock().instant().plus(INITIAL_TRIM_DELAY);
+    nextTrimAt = env.monotonicNow().plus(INITIAL_TRIM_DELAY);
     env.bus()
         .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
     checks.every(CHECK_INTERVAL).start();
@@ -368,7 +368,7 @@ public final class OutageMonitor {
           cacheOutages(rows);
           if (!decision.recovered().isEmpty()) {
             trimsDue = true;
-            nextTrimAt = now;
+            nextTrimAt = env.monotonicNow();
           }
           applyDecision(decision, currentPolicy);
           return null;
@@ -418,7 +418,7 @@ public final class OutageMonitor {
             currentPolicy.rewritesUntagged());
     var last = lastSweepInputs;
     neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
-    var now = env.clock().instant();
+    var now = env.monotonicNow();
     boolean periodicDue = !now.isBefore(lastSweepAt.plus(MAX_SWEEP_INTERVAL));
     boolean urgent = last == null || !last.outOrigins().equals(outOrigins);
     boolean changed =
@@ -428,7 +428,7 @@ public final class OutageMonitor {
           sweep(inputs)
               .onSuccess(_ -> {
                 lastSweepInputs = inputs;
-                lastSweepAt = env.clock().instant();
+                lastSweepAt = env.monotonicNow();
                 onTasksQueued.run();
               }));
     } else if (!now.isBefore(nextRestripeAt)) {
@@ -449,7 +449,7 @@ public final class OutageMonitor {
   }
 
   private Future<Void> sweep(SweepInputs inputs) {
-    boolean trimDue = isTrimDue(env.clock().instant(), inputs.outOrigins());
+    boolean trimDue = isTrimDue(env.monotonicNow(), inputs.outOrigins());
     return queueRebuilds(inputs)
         .compose(_ -> trimDue ? queueTrims() : Future.succeededFuture())
         .compose(_ -> queueRestripes());
@@ -474,7 +474,7 @@ public final class OutageMonitor {
   }
 
   private void scheduleRestripes(Duration delay) {
-    var at = env.clock().instant().plus(delay);
+    var at = env.monotonicNow().plus(delay);
     if (at.isBefore(nextRestripeAt)) {
       nextRestripeAt = at;
     }
@@ -506,7 +506,7 @@ public final class OutageMonitor {
         .map(counts -> {
           // Damaged segments were skipped; trim them after they have been healed.
           trimsDue = counts.skipped() > 0;
-          nextTrimAt = env.clock().instant().plus(TRIM_RETRY_INTERVAL);
+          nextTrimAt = env.monotonicNow().plus(TRIM_RETRY_INTERVAL);
           if (counts.queued() > 0) {
             LOG.info("Queued removal of excess shard copies segments={}", counts.queued());
           }

@@ -1,5 +1,6 @@
 package io.kintsugi.heal.backfill;
 
+import io.kintsugi.core.Schedules;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
@@ -55,13 +56,13 @@ final class OutagePolicy {
     }
   }
 
-  /// Starts a new period for every origin whose availability changed.
+  /// Starts a new period for every origin whose availability changed, or if the clock went back.
   static Map<String, Availability> updateAvailability(
       Map<String, Availability> before, Map<String, Boolean> up, Instant now) {
     var updated = new HashMap<String, Availability>();
     up.forEach((id, isUp) -> {
       var old = before.get(id);
-      updated.put(id, old != null && old.up() == isUp ? old : new Availability(isUp, now));
+      updated.put(id, old != null && old.up() == isUp && !old.since().isAfter(now) ? old : new Availability(isUp, now));
     });
     return updated;
   }
@@ -83,7 +84,7 @@ final class OutagePolicy {
       if (availability.up() && stored == null) {
         continue;
       }
-      if (availability.up() && hasElapsed(availability.since(), stabilizationTime(policy), now)) {
+      if (availability.up() && Schedules.isDue(availability.since(), stabilizationTime(policy), now)) {
         recovered.add(id);
         continue;
       }
@@ -140,8 +141,8 @@ final class OutagePolicy {
             ? rebuildAfter
             : MAX_CONTINUOUS_DOWNTIME;
     boolean out =
-        hasElapsed(stored.since(), rebuildAfter, now)
-            && hasElapsed(availability.since(), requiredDowntime, now);
+        Schedules.isDue(stored.since(), rebuildAfter, now)
+            && Schedules.isDue(availability.since(), requiredDowntime, now);
     return out ? OutageState.OUT : OutageState.DOWN;
   }
 
@@ -153,7 +154,4 @@ final class OutagePolicy {
         : rebuildAfter;
   }
 
-  private static boolean hasElapsed(Instant since, Duration time, Instant now) {
-    return !now.isBefore(since.plus(time));
-  }
 }

@@ -163,7 +163,7 @@ public final class RebalanceCoordinator {
 
   /// Processes one page per check, which is still faster than the queued segments can be rebuilt.
   private Future<Void> sweepRemovedOrigins() {
-    var now = env.clock().instant();
+    var now = env.monotonicNow();
     if (!planning.getAsBoolean() || removed.isEmpty() || now.isBefore(nextRemovedSweepAt)) {
       return Future.succeededFuture();
     }
@@ -269,7 +269,7 @@ public final class RebalanceCoordinator {
   }
 
   private Future<?> advanceRebalance(Drain rebalance, List<OriginState> origins) {
-    var now = env.clock().instant();
+    var now = env.monotonicNow();
     if (now.isBefore(nextRebalanceAt) || !idle.getAsBoolean()) {
       return Future.succeededFuture();
     }

@@ -321,7 +321,7 @@ public final class JournalReplicator {
   }
 
   private void dropUnusableAppenders(List<OriginState> origins) {
-    var now = env.clock().instant();
+    var now = env.monotonicNow();
     penalizedUntil.values().removeIf(until -> until.isBefore(now));
     var kept = new ArrayList<JournalAppender>();
     for (var appender : appenders) {
@@ -393,7 +393,7 @@ public final class JournalReplicator {
       ReplicatedWrite write, JournalAppender appender, KintsugiException failure) {
     appenders.remove(appender);
     write.failed().add(appender.originId());
-    penalizedUntil.put(appender.originId(), env.clock().instant().plus(FAILURE_PENALTY));
+    penalizedUntil.put(appender.originId(), env.monotonicNow().plus(FAILURE_PENALTY));
     onAppenderLost(appender, failure.text());
   }
 

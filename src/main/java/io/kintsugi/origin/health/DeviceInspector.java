@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.core.Schedules;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.origin.DeviceHealth;
@@ -72,7 +73,7 @@ public final class DeviceInspector {
       lastErrorsAt = now;
     }
     var problems = new ArrayList<>(smart.problems());
-    if (now.isBefore(lastBurst.plus(BURST_MEMORY))) {
+    if (!Schedules.isDue(lastBurst, BURST_MEMORY, now)) {
       problems.add("the kernel counted a burst of I/O errors at " + lastBurst);
     }
     return new DeviceHealth(smart.status(), errors, problems);

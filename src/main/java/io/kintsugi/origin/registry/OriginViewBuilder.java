@@ -72,7 +72,7 @@ public final class OriginViewBuilder {
 
   private Future<Void> refreshUsage() {
     var running = pendingRefresh;
-    var now = env.clock().instant();
+    var now = env.monotonicNow();
     if (running != null || now.isBefore(usageExpiry)) {
       return running == null ? Future.succeededFuture() : running;
     }
@@ -94,8 +94,7 @@ public final class OriginViewBuilder {
               // Also back off after a timeout, because the query may still be running.
               var ttl = Duration.ofNanos((env.nanos() - startNanos) * TTL_PER_QUERY_TIME);
               usageExpiry =
-                  env.clock()
-                      .instant()
+                  env.monotonicNow()
                       .plus(ttl.compareTo(MIN_USAGE_TTL) > 0 ? ttl : MIN_USAGE_TTL);
               pendingRefresh = null;
             })

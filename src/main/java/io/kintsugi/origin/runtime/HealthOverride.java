@@ -1,5 +1,6 @@
 package io.kintsugi.origin.runtime;
 
+import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
@@ -64,10 +65,11 @@ public final class HealthOverride {
     restore();
   }
 
-  /// Ignores an override that expired while the origin was not running.
+  /// Ignores an override that expired while the origin was not running, or that was set while the
+  /// clock was far ahead.
   private void apply(HealthOverrideRow stored) {
     var until = stored.until();
-    if (stored.state() != null && until != null && until.isAfter(env.clock().instant())) {
+    if (stored.state() != null && until != null && !Schedules.isDue(until.minus(MAX_DURATION), MAX_DURATION, env.clock().instant())) {
       LOG.info(
           "Health override restored origin={} state={} until={}",
           stored.originId(),

@@ -97,4 +97,9 @@ class NotificationPlannerTest {
     assertThat(notification.alerts()).hasSize(100);
     assertThat(notification.truncatedAlerts()).isEqualTo(30);
   }
+
+  @Test
+  void remindsIfTheLastNotificationLiesInTheFuture() {
+    assertThat(plan(Map.of("a", NOW.plus(Duration.ofDays(3650))), List.of(firing("a")))).hasSize(1);
+  }
 }

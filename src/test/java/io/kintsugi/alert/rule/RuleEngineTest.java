@@ -250,4 +250,13 @@ class RuleEngineTest {
     run(60);
     assertThat(active).hasSize(RuleEngine.MAX_ALERTS_PER_RULE);
   }
+
+  @Test
+  void alertThatBeganWhileTheClockWasAheadFires() {
+    set("origin_up", DISK_1, 0);
+    run(30);
+    now = now.minusSeconds(315_360_000);
+    run(600);
+    assertThat(active).extracting(Alert::state).containsExactly(AlertState.FIRING);
+  }
 }

@@ -124,4 +124,15 @@ class OutagePolicyTest {
     assertThat(decision.states()).containsEntry("gone", OutageState.LOST);
     assertThat(decision.differsFrom(storedOutages)).isTrue();
   }
+
+  @Test
+  void clockThatWentBackPostponesNeitherRebuildNorRecovery() {
+    stateAfter(CHECK_INTERVAL, false);
+    now = now.minus(Duration.ofDays(3650));
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(OutageState.DOWN);
+    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(OutageState.OUT);
+    stateAfter(CHECK_INTERVAL, true);
+    now = now.minus(Duration.ofDays(3650));
+    assertThat(stateAfter(Duration.ofMinutes(6), true)).isNull();
+  }
 }
