@@ -1,9 +1,9 @@
 package io.kintsugi.access;
 
-import io.kintsugi.common.job.ClockGuard;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
@@ -132,7 +132,10 @@ public final class AccessVerticle extends VerticleBase {
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
               configured -> resolver.setConfiguredToken(configured.adminToken()));
-          new PeriodicJob(env, TaskKind.CREDENTIAL_PURGE, () -> ClockGuard.run(env, () -> purge(credentials, sessions, env)))
+          new PeriodicJob(
+                  env,
+                  TaskKind.CREDENTIAL_PURGE,
+                  () -> ClockGuard.run(env, () -> purge(credentials, sessions, env)))
               .every(PURGE_INTERVAL)
               .withBackoff()
               .start();

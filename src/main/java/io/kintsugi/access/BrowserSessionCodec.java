@@ -1,6 +1,5 @@
 package io.kintsugi.access;
 
-import io.kintsugi.core.Schedules;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
@@ -9,6 +8,7 @@ import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SecretCipher;
 import java.time.Duration;

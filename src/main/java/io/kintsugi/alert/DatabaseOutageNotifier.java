@@ -1,6 +1,5 @@
 package io.kintsugi.alert;
 
-import io.kintsugi.core.Schedules;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -18,6 +17,7 @@ import io.kintsugi.contract.alert.AlertContract.OutageClaimed;
 import io.kintsugi.contract.alert.AlertContract.Silence;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package io.kintsugi.analytics;
 
-import io.kintsugi.common.job.ClockGuard;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.analytics.store.PartitionCommand;
+import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;

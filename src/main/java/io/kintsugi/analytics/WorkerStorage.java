@@ -1,12 +1,8 @@
 package io.kintsugi.analytics;
 
-import java.nio.channels.OverlappingFileLockException;
-import java.io.FileNotFoundException;
-import java.nio.file.FileSystemException;
-import java.nio.file.Files;
-import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.analytics.raft.BusRaftRpcType;
 import io.kintsugi.analytics.raft.ReplicaSet;
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
@@ -16,7 +12,11 @@ import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.json.JsonObject;
 import java.io.File;
+import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Owns a worker's directory and keeps its [ReplicaSet] running. After a storage failure, such as a
-/// full disk, it closes the replicas and opens them again, which replays their logs. Files
-/// that keep failing are set aside: first the database, which the logs restore, and then, if no other
+/// full disk, it closes the replicas and opens them again, which replays their logs. Files that
+/// keep failing are set aside: first the database, which the logs restore, and then, if no other
 /// worker depends on them, the logs.
 ///
 /// The synchronized methods block and are called off the event loop.

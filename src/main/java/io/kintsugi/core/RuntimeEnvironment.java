@@ -1,12 +1,12 @@
 package io.kintsugi.core;
 
-import java.time.temporal.ChronoUnit;
-import java.time.Instant;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -23,8 +23,8 @@ public interface RuntimeEnvironment {
   /// Returns monotonic time in nanoseconds, for measuring durations.
   long nanos();
 
-  /// Returns [#nanos] as an instant, for deadlines in memory that a step of the clock must not move.
-  /// It is always far after the epoch, and means nothing to [#clock] or to another process.
+  /// Returns [#nanos] as an instant, for deadlines in memory that a step of the clock must not
+  /// move. It is always far after the epoch, and means nothing to [#clock] or to another process.
   default Instant monotonicNow() {
     return Instant.EPOCH.plus(ChronoUnit.MILLENNIA.getDuration()).plusNanos(nanos());
   }

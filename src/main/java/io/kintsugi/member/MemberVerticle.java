@@ -1,15 +1,15 @@
 package io.kintsugi.member;
 
-import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
-import io.kintsugi.contract.catalog.CatalogClockContract;
-import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.common.job.PeriodicJob;
-import java.time.Duration;
 import io.kintsugi.contract.ClusterContract;
 import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import java.time.Duration;
 import java.time.Instant;
 
 /// Serves the local node's deployment state and log levels, and administers the cluster's nodes.

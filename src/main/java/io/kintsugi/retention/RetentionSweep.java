@@ -1,6 +1,5 @@
 package io.kintsugi.retention;
 
-import io.kintsugi.core.Schedules;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.TaskSummary;
@@ -25,6 +24,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
@@ -212,7 +212,8 @@ final class RetentionSweep {
     if (dryRun && env.clock().instant().isAfter(started.plus(DRY_RUN_LIMIT))) {
       end(SweepState.TRUNCATED);
     }
-    if (Schedules.isInFuture(env.clock().instant(), started.plusNanos(env.nanos() - startedNanos))) {
+    if (Schedules.isInFuture(
+        env.clock().instant(), started.plusNanos(env.nanos() - startedNanos))) {
       // The clock has jumped forward, and is checked before the next sweep.
       cancel();
     }

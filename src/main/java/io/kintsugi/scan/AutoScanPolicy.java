@@ -1,12 +1,12 @@
 package io.kintsugi.scan;
 
-import java.time.Duration;
-import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.scan.task.ScanSpec;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +52,8 @@ public final class AutoScanPolicy {
       Collection<OpenScan> openScans,
       double random) {
     var interval = Duration.ofMillis(policy.defaultScanIntervalMillis());
-    if (!Schedules.isDue(lastEnded, interval, now) || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
+    if (!Schedules.isDue(lastEnded, interval, now)
+        || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
       return null;
     }
     var mode = random < policy.deepScanProbability() ? ScanMode.DEEP : policy.defaultScanMode();

@@ -1,7 +1,5 @@
 package io.kintsugi.scan;
 
-import java.time.Duration;
-import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
@@ -9,9 +7,11 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.scan.task.DamageClassifier;
 import io.kintsugi.scan.task.ScanSpec;
 import io.kintsugi.scan.task.ScanStateMachine;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collection;

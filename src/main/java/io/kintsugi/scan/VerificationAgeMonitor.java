@@ -50,7 +50,8 @@ final class VerificationAgeMonitor {
   void tick(ScanPolicy policy) {
     var now = env.clock().instant();
     boolean checkDue =
-        !env.monotonicNow().isBefore(nextCheck) || !policy.maxVerificationAgeMillis().equals(maxAges);
+        !env.monotonicNow().isBefore(nextCheck)
+            || !policy.maxVerificationAgeMillis().equals(maxAges);
     if (measuring || !(checkDue || outdated)) {
       return;
     }

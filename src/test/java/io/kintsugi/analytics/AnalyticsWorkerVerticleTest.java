@@ -1,6 +1,5 @@
 package io.kintsugi.analytics;
 
-import java.nio.file.StandardOpenOption;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -28,6 +27,7 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -175,7 +175,8 @@ class AnalyticsWorkerVerticleTest {
   void singleWorkerRepairsDamagedFiles() throws IOException {
     var node = Vertx.vertx();
     try {
-      node.deployVerticle(new AnalyticsControlVerticle()).await();
+      var options = new DeploymentOptions().setConfig(JsonObject.of("node", "worker-1"));
+      node.deployVerticle(new AnalyticsControlVerticle(), options).await();
       client = TestBusClient.deploy(node);
       var config = JsonObject.of("reopenDelayMillis", 0);
       var deployment = deployWorker(node, "1", config);
@@ -184,9 +185,12 @@ class AnalyticsWorkerVerticleTest {
 
       node.undeploy(deployment).await();
       Files.writeString(directory.resolve("1/samples.duckdb"), "");
-      damageRaftFiles("log_inprogress", "torn entry", StandardOpenOption.APPEND);
+      // An entry of two bytes with a wrong checksum.
+      damageRaftFiles("log_inprogress", "\2\10\1torn", StandardOpenOption.APPEND);
       deployment = deployWorker(node, "1", config);
-      await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve("1/samples.duckdb.damaged")));
+      await()
+          .atMost(TIMEOUT)
+          .until(() -> Files.exists(directory.resolve("1/samples.duckdb.damaged")));
       awaitCount(16);
       assertThat(directory.resolve("1/raft.damaged")).doesNotExist();
 
@@ -202,7 +206,8 @@ class AnalyticsWorkerVerticleTest {
     }
   }
 
-  private void damageRaftFiles(String prefix, String text, StandardOpenOption mode) throws IOException {
+  private void damageRaftFiles(String prefix, String text, StandardOpenOption mode)
+      throws IOException {
     try (var files = Files.walk(directory.resolve("1/raft"))) {
       var matching = files.filter(file -> file.toFile().getName().startsWith(prefix)).toList();
       assertThat(matching).isNotEmpty();

@@ -748,7 +748,8 @@ class CatalogRebuildIT {
     try (var original = new CatalogFixture();
         var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
       original.createBucket("bbb");
-      var write = original.commitRequest(original.openSession(), "bbb", "k", WritePrecondition.NONE);
+      var write =
+          original.commitRequest(original.openSession(), "bbb", "k", WritePrecondition.NONE);
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
       replay(rebuilt, changes(original, 0), new Random(1));
       rebuilt.sql("UPDATE bucket SET created = now() + interval '10 years'");
@@ -756,7 +757,8 @@ class CatalogRebuildIT {
       assertThat(rebuilt.call(IMPORT_VERSION, importRequest(write, tomorrow)).reason())
           .as("the clock may be behind")
           .contains("modified later");
-      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(write, Instant.now())).reason()).isNull();
+      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(write, Instant.now())).reason())
+          .isNull();
     }
   }
 

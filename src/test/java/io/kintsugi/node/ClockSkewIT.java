@@ -100,6 +100,30 @@ class ClockSkewIT {
         .allMatch(issue -> issue.contains("OrphanShards"));
   }
 
+  @Test
+  @DisplayName("T18: scans and leases continue after a run with the clock ten years ahead")
+  void clockThatWasAheadPostponesNothing() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.createBucket(BUCKET);
+      put(store, "small", 1, SMALL_BYTES);
+    }
+    node.killJvm();
+    shiftClock(-87_600);
+    node.restart();
+    var database = new NodeDatabase(data);
+    await("a periodic scan")
+        .atMost(TIMEOUT)
+        .until(() -> !node.rest().get("/admin/scan").required("scans").isEmpty());
+    await("the sessions of the killed process can expire")
+        .atMost(TIMEOUT)
+        .until(() ->
+            database
+                .query(
+                    "SELECT session_id FROM write_session WHERE closed IS NULL AND lease_until > now() + interval '1 hour'")
+                .isEmpty());
+    assertAllReadable();
+  }
+
   /// The jump expires the write session's lease. The PUT must either succeed or leave no object.
   private void shiftClockDuringPut(int hours) throws Exception {
     var body = NodeS3Client.randomBytes(6, FILE_BYTES);

@@ -1,12 +1,12 @@
 package io.kintsugi.retention;
 
-import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
-import io.kintsugi.contract.catalog.CatalogClockContract;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JobContract.GetJob;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.model.TaskState;
 import io.kintsugi.contract.model.TaskSummary;
@@ -167,7 +167,8 @@ class RetentionVerticleTest {
 
   @Test
   void onlyARequestedSweepRunsWhileTheClockIsInDoubt() {
-    bus.handle(CatalogClockContract.CHECK_CLOCK, _ -> Future.succeededFuture(new ClockVerdict("jumped")));
+    bus.handle(
+        CatalogClockContract.CHECK_CLOCK, _ -> Future.succeededFuture(new ClockVerdict("jumped")));
     deploy();
     await().until(() -> job().state() == TaskState.WAITING);
     assertThat(pages).isEmpty();

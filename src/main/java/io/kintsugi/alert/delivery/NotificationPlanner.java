@@ -1,6 +1,5 @@
 package io.kintsugi.alert.delivery;
 
-import io.kintsugi.core.Schedules;
 import io.kintsugi.alert.rule.AlertLabels;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;
@@ -8,6 +7,7 @@ import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.alert.ChannelType;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Schedules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

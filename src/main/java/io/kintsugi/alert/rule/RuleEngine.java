@@ -1,6 +1,5 @@
 package io.kintsugi.alert.rule;
 
-import io.kintsugi.core.Schedules;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.MetricsContract.SeriesValue;
@@ -10,6 +9,7 @@ import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.alert.Comparison;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Schedules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

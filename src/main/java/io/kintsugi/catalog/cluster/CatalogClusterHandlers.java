@@ -1,10 +1,10 @@
 package io.kintsugi.catalog.cluster;
 
-import io.kintsugi.contract.catalog.CatalogClockContract;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 

@@ -159,7 +159,8 @@ final class ClockRepository {
         .map(rows -> {
           var row = rows.iterator().next();
           return new ClockVerdict(
-              findDoubt(row.getOffsetDateTime(0).toInstant(), row.getOffsetDateTime(1).toInstant()));
+              findDoubt(
+                  row.getOffsetDateTime(0).toInstant(), row.getOffsetDateTime(1).toInstant()));
         });
   }
 

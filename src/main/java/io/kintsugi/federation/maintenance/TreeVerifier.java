@@ -126,7 +126,9 @@ public final class TreeVerifier {
 
   private @Nullable Verification lastVerification(Tree tree) {
     var last = latestByTree.get(tree.name());
-    return last != null && VerificationSchedule.belongsTo(tree, last, env.clock().instant()) ? last : null;
+    return last != null && VerificationSchedule.belongsTo(tree, last, env.clock().instant())
+        ? last
+        : null;
   }
 
   /// Starts and resumes runs. Fails while one of them is failing.
@@ -171,7 +173,8 @@ public final class TreeVerifier {
   }
 
   private boolean isDue(Tree tree) {
-    var due = VerificationSchedule.nextVerification(tree, lastVerification(tree), env.clock().instant());
+    var due =
+        VerificationSchedule.nextVerification(tree, lastVerification(tree), env.clock().instant());
     return findUnfinished(tree) != null || (due != null && !due.isAfter(env.clock().instant()));
   }
 
@@ -297,6 +300,7 @@ public final class TreeVerifier {
   public @Nullable Instant nextVerification(Tree tree) {
     return runs.containsKey(tree.name())
         ? null
-        : VerificationSchedule.nextVerification(tree, lastVerification(tree), env.clock().instant());
+        : VerificationSchedule.nextVerification(
+            tree, lastVerification(tree), env.clock().instant());
   }
 }

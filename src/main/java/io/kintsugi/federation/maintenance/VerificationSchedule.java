@@ -1,10 +1,10 @@
 package io.kintsugi.federation.maintenance;
 
-import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Schedules;
 import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +40,8 @@ final class VerificationSchedule {
 
   /// Returns false for a verification of an earlier tree with the same name.
   static boolean belongsTo(Tree tree, Verification verification, Instant now) {
-    return !verification.started().isBefore(tree.created()) || Schedules.isInFuture(tree.created(), now);
+    return !verification.started().isBefore(tree.created())
+        || Schedules.isInFuture(tree.created(), now);
   }
 
   /// @param retryDelay the shortest backoff among the keys that failed, or null if none did

@@ -1,8 +1,8 @@
 package io.kintsugi.federation.write;
 
-import io.kintsugi.common.job.ClockGuard;
 import static io.kintsugi.contract.TreeWriteContract.STAGING_BUCKET;
 
+import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -29,7 +29,8 @@ public final class StagedUploadCleaner {
   private StagedUploadCleaner() {}
 
   public static void start(RuntimeEnvironment env) {
-    new PeriodicJob(env, TaskKind.TREE_UPLOAD_CLEANUP, () -> ClockGuard.run(env, () -> deleteExpired(env)))
+    new PeriodicJob(
+            env, TaskKind.TREE_UPLOAD_CLEANUP, () -> ClockGuard.run(env, () -> deleteExpired(env)))
         .every(INTERVAL)
         .withBackoff()
         .start();

@@ -1,12 +1,12 @@
 package io.kintsugi.heal.backfill;
 
-import io.kintsugi.core.Schedules;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Schedules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -62,7 +62,11 @@ final class OutagePolicy {
     var updated = new HashMap<String, Availability>();
     up.forEach((id, isUp) -> {
       var old = before.get(id);
-      updated.put(id, old != null && old.up() == isUp && !old.since().isAfter(now) ? old : new Availability(isUp, now));
+      updated.put(
+          id,
+          old != null && old.up() == isUp && !old.since().isAfter(now)
+              ? old
+              : new Availability(isUp, now));
     });
     return updated;
   }
@@ -84,7 +88,8 @@ final class OutagePolicy {
       if (availability.up() && stored == null) {
         continue;
       }
-      if (availability.up() && Schedules.isDue(availability.since(), stabilizationTime(policy), now)) {
+      if (availability.up()
+          && Schedules.isDue(availability.since(), stabilizationTime(policy), now)) {
         recovered.add(id);
         continue;
       }
@@ -153,5 +158,4 @@ final class OutagePolicy {
         ? MAX_STABILIZATION_TIME
         : rebuildAfter;
   }
-
 }

@@ -1,10 +1,10 @@
 package io.kintsugi.origin.health;
 
-import io.kintsugi.core.Schedules;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DeviceHealth.SmartStatus;
+import io.kintsugi.core.Schedules;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

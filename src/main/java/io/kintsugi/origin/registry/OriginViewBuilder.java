@@ -94,8 +94,7 @@ public final class OriginViewBuilder {
               // Also back off after a timeout, because the query may still be running.
               var ttl = Duration.ofNanos((env.nanos() - startNanos) * TTL_PER_QUERY_TIME);
               usageExpiry =
-                  env.monotonicNow()
-                      .plus(ttl.compareTo(MIN_USAGE_TTL) > 0 ? ttl : MIN_USAGE_TTL);
+                  env.monotonicNow().plus(ttl.compareTo(MIN_USAGE_TTL) > 0 ? ttl : MIN_USAGE_TTL);
               pendingRefresh = null;
             })
             .recover(cause -> {

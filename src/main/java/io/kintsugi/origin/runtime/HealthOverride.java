@@ -1,6 +1,5 @@
 package io.kintsugi.origin.runtime;
 
-import io.kintsugi.core.Schedules;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
@@ -10,6 +9,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -69,7 +69,9 @@ public final class HealthOverride {
   /// clock was far ahead.
   private void apply(HealthOverrideRow stored) {
     var until = stored.until();
-    if (stored.state() != null && until != null && !Schedules.isDue(until.minus(MAX_DURATION), MAX_DURATION, env.clock().instant())) {
+    if (stored.state() != null
+        && until != null
+        && !Schedules.isDue(until.minus(MAX_DURATION), MAX_DURATION, env.clock().instant())) {
       LOG.info(
           "Health override restored origin={} state={} until={}",
           stored.originId(),

@@ -62,13 +62,17 @@ class ClockRepositoryIT {
     catalog.sql("UPDATE write_session SET lease_until = " + AHEAD);
     catalog.sql("UPDATE segment SET deleted_at = " + AHEAD + " WHERE NOT live");
     catalog.sql(
-        "INSERT INTO coverage (partition_id, origin_id, depth, at) VALUES (1, 'o0', 'deep', " + AHEAD + ")");
+        "INSERT INTO coverage (partition_id, origin_id, depth, at) VALUES (1, 'o0', 'deep', "
+            + AHEAD
+            + ")");
     catalog.sql("UPDATE clock_mark SET latest = " + AHEAD + ", doubtful_until = " + AHEAD);
 
     correct();
     assertThat(countInFuture("lease", "lease_until")).as("the permanent lease").isEqualTo(1);
     assertThat(countInFuture("write_session", "lease_until")).isZero();
-    assertThat(countInFuture("segment", "deleted_at")).as("the clock may not be set yet").isEqualTo(1);
+    assertThat(countInFuture("segment", "deleted_at"))
+        .as("the clock may not be set yet")
+        .isEqualTo(1);
 
     time.advance(Duration.ofHours(1));
     correct();

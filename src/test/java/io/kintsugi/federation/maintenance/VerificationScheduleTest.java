@@ -1,12 +1,12 @@
 package io.kintsugi.federation.maintenance;
 
-import io.kintsugi.contract.TreeMaintenanceContract.Verification;
-import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
-import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
-import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
+import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
+import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -20,10 +20,13 @@ class VerificationScheduleTest {
     var policy = new MaintenancePolicy(MirrorMode.OFF, 3_600_000, 0);
     var tree = new Tree("t", List.of(), ConflictPolicy.NEWEST, ahead, 1, false, 1, policy, false);
     assertThat(VerificationSchedule.nextVerification(tree, null, now)).isEqualTo(now);
-    assertThat(VerificationSchedule.nextVerification(tree, new Verification("t", ahead, ahead, List.of()), now))
+    assertThat(
+            VerificationSchedule.nextVerification(
+                tree, new Verification("t", ahead, ahead, List.of()), now))
         .isEqualTo(now);
     var last = new Verification("t", now, now, List.of());
     assertThat(VerificationSchedule.belongsTo(tree, last, now)).isTrue();
-    assertThat(VerificationSchedule.nextVerification(tree, last, now)).isEqualTo(now.plusSeconds(3_600));
+    assertThat(VerificationSchedule.nextVerification(tree, last, now))
+        .isEqualTo(now.plusSeconds(3_600));
   }
 }

@@ -196,8 +196,10 @@ class ScanStateMachineTest {
   void periodicScanIsDueIfTheLastOneEndedInTheFuture() {
     var policy = new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of());
     var now = Instant.EPOCH;
-    assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(5), now, List.of(), 0)).isNull();
-    assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(86_400), now, List.of(), 0)).isNotNull();
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(5), now, List.of(), 0))
+        .isNull();
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(86_400), now, List.of(), 0))
+        .isNotNull();
   }
 
   @Test
