@@ -131,4 +131,8 @@ components:
           type: boolean
           description: Continue although changes are missing or may be on unreadable origins
         from_empty: {type: boolean, description: Discard the current catalog first}
+        discard_journals:
+          type: array
+          description: Origins whose journals hold an abandoned history and are to be deleted
+          items: {type: string}
       additionalProperties: false

@@ -14,6 +14,8 @@ import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.contract.ConfigContract;
 import io.kintsugi.contract.ConfigContract.Reconfigure;
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.access.AccessContract;
@@ -23,7 +25,7 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
-import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -132,6 +134,8 @@ public final class KintsugiNode {
   private static KintsugiNode start(NodeConfig config, Future<Void> cancelled, boolean offline) {
     var deploymentConfig = VerticleDeploymentConfig.read(config.verticlesFile());
     requireClusterVerticles(config, deploymentConfig);
+    var keyCheck = new ClusterKeyCheck(config);
+    keyCheck.checkDisks(cancelled);
     createDataDirectory(config.dataDir());
     boolean embedded = config.postgresUri() == null;
     // The embedded server acquires the lock itself.
@@ -165,11 +169,11 @@ public final class KintsugiNode {
       membership.checkPeers(vertx);
       node.offline = offline;
       if (offline) {
-        node.deployAll(deploymentConfig.restrictTo(OFFLINE_VERTICLES), cancelled);
+        node.deployAll(deploymentConfig.restrictTo(OFFLINE_VERTICLES), keyCheck, cancelled);
         return node;
       }
       node.enableTls();
-      node.deployAll(deploymentConfig, cancelled);
+      node.deployAll(deploymentConfig, keyCheck, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
       KernelSelector.warmUp();
       return node;
@@ -303,23 +307,14 @@ public final class KintsugiNode {
   }
 
   /// Generates a cluster key if there is none, unless existing origins were written with one.
-  private void ensureClusterKey(Future<Void> cancelled) {
+  private void ensureClusterKey() {
     var file = keyFile(config);
     // A dangling symlink may point to an unmounted volume and must not be replaced.
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
-    boolean keyInUse =
-        catalogHasOrigins()
-            || config.shardOrigins().stream()
-                .filter(origin -> origin.kind() == OriginKind.LOCAL)
-                .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
-                .anyMatch(path -> StartupPrerequisites.hasMarker(path, cancelled));
-    if (keyInUse) {
-      throw new StartupException(
-          "The cluster key "
-              + file
-              + " is missing, but existing origins depend on it. Restore it from a backup.");
+    if (catalogHasOrigins()) {
+      throw ClusterKeyException.missing(file);
     }
     SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
     LOG.info(
@@ -351,6 +346,18 @@ public final class KintsugiNode {
         .await();
   }
 
+  /// Returns whether the database is empty although the origins hold a store, and no rebuild has
+  /// been started.
+  boolean awaitsRecovery() {
+    try {
+      var journal = bus().request(JournalContract.GET_JOURNAL, new GetJournal()).await();
+      return journal.state() == FenceCode.LOST && journal.rebuild() == null;
+    } catch (KintsugiException e) {
+      LOG.debug("Cannot read the state of the journal", e);
+      return false;
+    }
+  }
+
   /// Returns the number of origins that determines the layout of new buckets.
   int poolSize() {
     int configured = config.shardOrigins().size();
@@ -364,7 +371,8 @@ public final class KintsugiNode {
     }
   }
 
-  private void deployAll(VerticleDeploymentConfig deploymentConfig, Future<Void> cancelled) {
+  private void deployAll(
+      VerticleDeploymentConfig deploymentConfig, ClusterKeyCheck keyCheck, Future<Void> cancelled) {
     // In a cluster, another node may run the journal.
     journalEnabled =
         config.cluster() != null
@@ -377,11 +385,14 @@ public final class KintsugiNode {
     for (var entry : deploymentConfig.entries()) {
       // The catalog needs no key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
-        ensureClusterKey(cancelled);
+        ensureClusterKey();
       }
       deploy(entry, cancelled);
+      if (entry.name().equals("origin") && runningEntries.containsKey("origin")) {
+        keyCheck.checkOrigins(bus());
+      }
       if (entry.name().equals("catalog")) {
-        ensureClusterKey(cancelled);
+        ensureClusterKey();
         membership.register(vertx, KintsugiNode::exit);
       }
     }

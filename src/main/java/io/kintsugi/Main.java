@@ -1,10 +1,12 @@
 package io.kintsugi;
 
 import io.kintsugi.config.AnalyticsOptions;
+import io.kintsugi.config.CommandText;
 import io.kintsugi.config.NodeCommands;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.NodeOptions;
+import io.kintsugi.config.ServeOptions;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -72,8 +74,15 @@ public final class Main {
       var config = StartupPrerequisites.resolveConfig(() -> options.resolve(System.getenv()));
       config.requireDisks();
       exitWithParent(System.getenv());
-      serve(options, config);
+      serve(options, config, commandLine);
       return 0;
+    } catch (ClusterKeyException e) {
+      System.err.println("kintsugi: " + e.getMessage());
+      if (options instanceof ServeOptions) {
+        System.err.println("With a copy of the key in FILE, run:");
+        System.err.println("  " + recoverCommand("recover --key-file FILE", commandLine));
+      }
+      return 1;
     } catch (CommandLine.ParameterException e) {
       System.err.println("kintsugi: " + e.getMessage());
       return 2;
@@ -134,7 +143,8 @@ public final class Main {
             });
   }
 
-  private static void serve(NodeOptions options, NodeConfig config) throws InterruptedException {
+  private static void serve(NodeOptions options, NodeConfig config, CommandLine commandLine)
+      throws InterruptedException {
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
         .ifPresent(
@@ -169,6 +179,11 @@ public final class Main {
     watchedFile.ifPresent(file -> reloader.join().watch(file, versions.orElseThrow()));
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);
+      if (config.cluster() == null && node.awaitsRecovery()) {
+        System.out.println(
+            "the disks hold a store, but the database is empty; stop this node and run:");
+        System.out.println("  " + recoverCommand("recover", commandLine));
+      }
       printInitialCredentials(node.createInitialCredentials());
     }
     if (config.usesDevCredentials()) {
@@ -182,6 +197,11 @@ public final class Main {
     CrashPoint.markServing();
     System.out.println(readyLine);
     new CountDownLatch(1).await();
+  }
+
+  private static String recoverCommand(String words, CommandLine serve) {
+    ServeOptions options = serve.getCommand();
+    return CommandText.of(words, serve.getParseResult(), options.diskArguments(System.getenv()));
   }
 
   private static void printDeploymentSummary(NodeConfig config, KintsugiNode node) {

@@ -12,7 +12,7 @@ import picocli.CommandLine.ParseResult;
 public final class CommandText {
   /// Options that only `recover` has.
   private static final Set<String> RECOVERY_OPTIONS =
-      Set.of("--key-file", "--dry-run", "--accept-gap", "--from-empty");
+      Set.of("--key-file", "--dry-run", "--accept-gap", "--from-empty", "--discard-journal");
 
   private CommandText() {}
 

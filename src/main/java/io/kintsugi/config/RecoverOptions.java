@@ -2,7 +2,9 @@ package io.kintsugi.config;
 
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -40,8 +42,15 @@ public final class RecoverOptions extends ServeOptions {
       description = "Discards the changes that only the existing database has.")
   private boolean fromEmpty;
 
+  @Option(
+      names = "--discard-journal",
+      paramLabel = "ORIGIN",
+      split = ",",
+      description = "Resolves a fork by deleting the journals on these origins.")
+  private List<String> discardJournals = new ArrayList<>();
+
   public StartRebuild rebuildRequest() {
-    return new StartRebuild(dryRun, acceptGap, fromEmpty);
+    return new StartRebuild(dryRun, acceptGap, fromEmpty, discardJournals);
   }
 
   /// Treats the content of `--key-file` like `KINTSUGI_CLUSTER_KEY`, which a node stores.

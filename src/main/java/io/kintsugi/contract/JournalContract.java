@@ -105,7 +105,18 @@ public final class JournalContract {
   /// @param dryRun only report what would be restored
   /// @param acceptGap continue although changes are, or may be, missing
   /// @param fromEmpty discard the current catalog contents first
-  public record StartRebuild(boolean dryRun, boolean acceptGap, boolean fromEmpty) {}
+  /// @param discardJournals origins whose journals hold an abandoned history. These are not read,
+  ///   and are deleted once the catalog has been restored from the others
+  public record StartRebuild(
+      boolean dryRun, boolean acceptGap, boolean fromEmpty, List<String> discardJournals) {
+    public StartRebuild {
+      discardJournals = List.copyOf(discardJournals);
+    }
+
+    public StartRebuild(boolean dryRun, boolean acceptGap, boolean fromEmpty) {
+      this(dryRun, acceptGap, fromEmpty, List.of());
+    }
+  }
 
   public enum RebuildPhase implements LabeledEnum {
     READING,

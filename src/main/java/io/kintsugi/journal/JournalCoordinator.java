@@ -634,11 +634,11 @@ final class JournalCoordinator {
     switch (consistency.code()) {
       case LOST, BEHIND, REBUILDING -> {}
       case FORKED -> {
-        if (!request.fromEmpty()) {
+        if (!request.fromEmpty() && request.discardJournals().isEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: the catalog has changes that are not in the journal. Use"
-                  + " --from-empty to discard them.",
+              "Cannot rebuild: the catalog is forked: %s. To keep the journal and discard the catalog, use --from-empty."
+                  .formatted(consistency.reason()),
               FailureReason.CATALOG_FORKED);
         }
       }

@@ -20,6 +20,10 @@ record DiskSurvey(List<Disk> disks) {
   ///
   /// @param argument whether it was named on the command line instead of in the configuration file
   record Disk(String path, boolean argument, Content content) {
+    String originId() {
+      return Objects.requireNonNull(marker()).originId();
+    }
+
     @Nullable OriginMarker marker() {
       return switch (content) {
         case Content.Verified(var marker, _) -> marker;
@@ -110,11 +114,10 @@ record DiskSurvey(List<Disk> disks) {
         .findFirst()
         .map(disk ->
             "%s is an old disk of origin %s, which has been replaced since. Leave it out."
-                .formatted(disk.path(), originId(disk)));
+                .formatted(disk.path(), disk.originId()));
   }
 
-  /// A disk that lists itself in a membership that is just as new is the replacement, not the old
-  /// disk.
+  /// Memberships can lag behind a replacement, so the newest must be newer than the disk's own.
   private boolean isReplaced(Disk disk) {
     return disk.content() instanceof Content.Verified(var marker, var own)
         && own != null
@@ -129,12 +132,13 @@ record DiskSurvey(List<Disk> disks) {
   private Optional<String> findDuplicate() {
     var verified = verified().toList();
     for (var disk : verified) {
-      var same = verified.stream().filter(other -> originId(other).equals(originId(disk))).toList();
+      var same =
+          verified.stream().filter(other -> other.originId().equals(disk.originId())).toList();
       if (same.size() > 1) {
         return Optional.of(
             ("%s all hold origin %s: they are the same disk, or copies of it. Name only the one"
                     + " that was in use last.")
-                .formatted(paths(same.stream()), originId(disk)));
+                .formatted(paths(same.stream()), disk.originId()));
       }
     }
     return Optional.empty();
@@ -173,10 +177,6 @@ record DiskSurvey(List<Disk> disks) {
       case Content.OtherKey _ -> "has a marker that the cluster key does not verify";
       case Content.Unusable(var problem) -> problem;
     };
-  }
-
-  private static String originId(Disk disk) {
-    return Objects.requireNonNull(disk.marker()).originId();
   }
 
   private static String paths(Stream<Disk> selected) {

@@ -27,6 +27,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.journal.PoolMembership;
 import io.kintsugi.recover.DiskSurvey.Disk;
 import io.kintsugi.rest.resource.CatalogResource;
 import io.vertx.core.Promise;
@@ -47,9 +48,9 @@ import java.util.stream.Collectors;
 
 /// Starts a node without listeners or background work, rebuilds its catalog and reports the result.
 ///
-/// The catalog stays fenced throughout, so the origins are only read. The exception is an accepted
-/// gap, which is recorded in their membership files. The catalog stores the rebuild's progress, so
-/// an interrupted recovery continues when it is run again.
+/// The catalog stays fenced throughout, so the origins are only read. Only an accepted gap and a
+/// discarded journal change them. The catalog stores the rebuild's progress, so an interrupted
+/// recovery continues when it is run again.
 final class NodeRecovery {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(25);
@@ -133,18 +134,24 @@ final class NodeRecovery {
       return finish(bus, true);
     }
     var rebuild = rebuild(bus);
+    // A discarded journal has been changed by the rebuild itself.
+    journalVersions
+        .keySet()
+        .removeIf(disk -> input.request().discardJournals().contains(disk.originId()));
     requireNoWriter();
     if (rebuild.phase() == RebuildPhase.FAILED) {
       printMissingOrigins(findMissingOrigins(bus));
       throw refusal(requireNonNull(rebuild.error()).replaceFirst("^Cannot rebuild: ", ""));
     }
     RebuildPrinter.printResult(out, toJson(rebuild));
+    long writtenSeq = input.survey().newestMembership().map(PoolMembership::seq).orElse(0L);
+    boolean complete = rebuild.gaps().isEmpty() && rebuild.toSeq() >= writtenSeq;
     if (rebuild.dryRun()) {
       printMissingOrigins(findMissingOrigins(bus));
       out.println("Run the command without --dry-run to recover.");
-      return rebuild.gaps().isEmpty() ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_DATA_LOSS;
+      return complete ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_DATA_LOSS;
     }
-    return finish(bus, rebuild.gaps().isEmpty());
+    return finish(bus, complete);
   }
 
   /// Remote origins can be read only now, so they may be the first to test the key.

@@ -389,7 +389,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: a rebuild rejects diverged journals until an operator removes one")
+  @DisplayName("G1: a rebuild rejects diverged journals until an operator discards one")
   void rebuildRejectsDivergedJournals() {
     startWithJournalsDown(9, 4);
     var originalReplicas = List.copyOf(disks.down);
@@ -402,10 +402,10 @@ class JournalVerticleTest {
     assertThat(rejected.error()).contains("Change 9 differs").contains(disks.withJournal());
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
 
-    disks.withJournal().stream()
-        .filter(d -> !originalReplicas.contains(d))
-        .forEach(d -> disks.files(d).clear());
-    assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
+    var unwanted =
+        disks.withJournal().stream().filter(d -> !originalReplicas.contains(d)).sorted().toList();
+    assertThat(rejected.error()).contains("--discard-journal " + String.join(",", unwanted));
+    assertThat(rebuild(new StartRebuild(false, true, true, unwanted)).error()).isNull();
     awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.READY);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
@@ -472,7 +472,22 @@ class JournalVerticleTest {
     disks.files("disk-8").putAll(before);
     start();
     assertThat(view().state()).isEqualTo(FenceCode.FORKED);
-    assertThat(view().reason()).contains("not those of disk-8");
+    assertThat(view().reason()).contains("not those of disk-8", "--discard-journal disk-8");
+
+    assertThat(rebuild(discard(false, "disk-9")).error()).contains("disk-9 is not a readable");
+    assertThat(rebuild(discard(false, "disk-1")).error()).contains("journals of disk-8");
+    assertThat(rebuild(discard(true, "disk-8")).error()).isNull();
+    assertThat(disks.withJournal()).contains("disk-1", "disk-8");
+
+    assertThat(rebuild(discard(false, "disk-8")).error()).isNull();
+    assertThat(disks.withJournal()).doesNotContain("disk-8");
+    restart();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+    assertThat(catalog.seqs()).isEqualTo(upTo(5));
+  }
+
+  private static StartRebuild discard(boolean dryRun, String originId) {
+    return new StartRebuild(dryRun, false, false, List.of(originId));
   }
 
   @Test

@@ -240,10 +240,13 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     }
   }
 
-  /// Points that need a disk fault or a federated bucket.
+  /// Points that need a disk fault, a recovery or a federated bucket.
   static EnumSet<CrashPoint> coveredByOtherTests() {
     return EnumSet.of(
         CrashPoint.PACK_FAILED,
+        CrashPoint.REBUILD_STARTED,
+        CrashPoint.REBUILD_REPLAYED,
+        CrashPoint.REBUILD_FINISHED,
         CrashPoint.TREE_SEALED,
         CrashPoint.TREE_WRITE_RECORDED,
         CrashPoint.TREE_PUBLISHED,

@@ -3,6 +3,7 @@ package io.kintsugi.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.recover.RecoverCommand;
@@ -39,6 +40,7 @@ class RecoverIT {
       List.of("env", "KINTSUGI_S3_ACCESS_KEY=recovery", "KINTSUGI_S3_SECRET_KEY=" + SECRET);
   private static final byte[] LARGE = NodeS3Client.randomBytes(1, 400_000);
   private static final byte[] SMALL = NodeS3Client.randomBytes(2, 1_000);
+  private static final int KILLED = 137;
   private static final String OTHER_KEY = "5a".repeat(32);
 
   @TempDir private static Path original;
@@ -87,6 +89,7 @@ class RecoverIT {
     var before = hashDisks();
     var arguments = withKey(mounts("c", "a", "d", "b"));
 
+    assertThat(recover(arguments, crashAt("rebuild.replayed")).exitCode()).isEqualTo(KILLED);
     var result = recover(arguments);
 
     assertThat(result.exitCode()).as(result.output()).isZero();
@@ -99,6 +102,75 @@ class RecoverIT {
     try (var node = serve(data, mounts("d", "c", "b", "a"))) {
       assertObjectsServed(node);
     }
+  }
+
+  @Test
+  @Tag("long")
+  void everyInterruptionIsResumedEvenIfDisksMoveAgain() throws Exception {
+    var before = hashDisks();
+    var arguments = withKey(mounts("a", "b", "c", "d"));
+    for (var point : List.of("rebuild.started", "rebuild.replayed")) {
+      assertThat(recover(arguments, crashAt(point)).exitCode()).isEqualTo(KILLED);
+    }
+    assertThat(hashDisks()).isEqualTo(before);
+    Files.move(root.resolve("mount-a"), root.resolve("mount-e"));
+    Files.move(root.resolve("mount-b"), root.resolve("mount-a"));
+    before = hashDisks();
+    var moved = mounts("a", "c", "d", "e");
+
+    assertThat(recover(moved, crashAt("rebuild.finished")).exitCode()).isEqualTo(KILLED);
+    var result = recover(moved);
+
+    assertThat(result.exitCode()).as(result.output()).isZero();
+    assertThat(result.output()).doesNotContain("Missing");
+    assertThat(hashDisks()).isEqualTo(before);
+    try (var node = serve(data, moved)) {
+      assertObjectsServed(node);
+    }
+  }
+
+  @Test
+  void serveWithoutKeyNamesTheCommandAndLeavesNothingBehind() throws Exception {
+    var before = hashDisks();
+
+    var output = serveExpectingFailure(List.of());
+
+    assertThat(output)
+        .contains("kintsugi recover --key-file FILE")
+        .endsWith(String.join(" ", mounts("a", "b", "c", "d")));
+    assertThat(data).doesNotExist();
+    assertThat(hashDisks()).isEqualTo(before);
+  }
+
+  @Test
+  @Tag("long")
+  void attemptsToServeDoNotSpoilTheRecovery() throws Exception {
+    var before = hashDisks();
+    TestPostgres.installTemplate(data);
+    assertThat(serveExpectingFailure(List.of("env", "KINTSUGI_CLUSTER_KEY=" + OTHER_KEY)))
+        .contains("is not the key", "kintsugi recover --key-file FILE");
+    assertThat(data.resolve("cluster.key")).doesNotExist();
+
+    Files.copy(original.resolve("data/cluster.key"), data.resolve("cluster.key"));
+    try (var node = serve(data, mounts("a", "b", "c", "d"))) {
+      assertThat(node.outputLines()).anyMatch(line -> line.startsWith("  kintsugi recover "));
+    }
+
+    assertThat(recover(mounts("d", "c", "b", "a")).output()).containsPattern("Objects +2\\b");
+    assertThat(hashDisks()).isEqualTo(before);
+  }
+
+  private String serveExpectingFailure(List<String> commandPrefix) throws Exception {
+    var flags = new ArrayList<>(List.of("serve", "--data", data.toString()));
+    flags.addAll(mounts("a", "b", "c", "d"));
+    var result = RunningNode.runExpectingFailure(root, commandPrefix, flags.toArray(String[]::new));
+    System.out.println(String.join("\n", result.lines()));
+    assertThat(result.exitCode()).isEqualTo(1);
+    return String.join("\n", result.lines());
+  }
+
+  private static String crashAt(String point) {
+    return "-D" + CrashPoint.PROPERTY + "=" + point;
   }
 
   @Test

@@ -77,8 +77,8 @@ public final class CatalogFence {
               + " mount its disks.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
       case FORKED ->
-          "Run 'kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"
-              + " from the origins.";
+          "Run 'kintsugi rebuild-catalog' with --discard-journal to keep this catalog, or with"
+              + " --from-empty to discard it and rebuild it from the origins.";
       default ->
           "Run 'kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a"
               + " preview.";

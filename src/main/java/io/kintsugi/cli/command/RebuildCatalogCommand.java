@@ -6,6 +6,8 @@ import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.RebuildPrinter;
 import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -37,6 +39,13 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
           "Discards the current catalog first, including changes that were never journaled.")
   private boolean fromEmpty;
 
+  @Option(
+      names = "--discard-journal",
+      paramLabel = "ORIGIN",
+      split = ",",
+      description = "Resolves a fork by deleting the journals on these origins.")
+  private List<String> discardJournals = new ArrayList<>();
+
   @Override
   public Integer call() throws InterruptedException {
     var api = api();
@@ -45,6 +54,8 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
             .put("dry_run", dryRun)
             .put("accept_gap", acceptGap)
             .put("from_empty", fromEmpty);
+    // Earlier servers reject the field.
+    discardJournals.forEach(id -> request.withArrayProperty("discard_journals").add(id));
     var view = api.post("/admin/catalog/rebuild", request);
     var printer = new RebuildPrinter(root().err());
     while (view.path("rebuild").path("ended").isNull()) {

@@ -62,6 +62,12 @@ public enum CrashPoint {
   JOURNAL_FLUSHED,
   /// A change is journaled; the caller that waits for it is not notified.
   JOURNAL_SYNCED,
+  /// A rebuild has marked the catalog as rebuilding; nothing is loaded.
+  REBUILD_STARTED,
+  /// A rebuild has replayed the journal, but not imported the latest writes.
+  REBUILD_REPLAYED,
+  /// A rebuild is committed; the catalog is not compared with the origins again.
+  REBUILD_FINISHED,
   /// A heal task is claimed; nothing is read.
   HEAL_CLAIMED,
   /// Blocks are reconstructed and written, but not verified or sealed. In a pack batch, records are

@@ -86,10 +86,11 @@ public record CatalogConsistencyResult(
   private static String describeFork(HistoryComparison comparison) {
     return comparison.matching().isEmpty()
         ? "its changes differ from the journal: an older state was restored and then modified"
-        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild"
+        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild. To keep the catalog, rebuild it with --discard-journal %s"
             .formatted(
                 String.join(", ", comparison.matching()),
-                String.join(", ", comparison.diverging()));
+                String.join(", ", comparison.diverging()),
+                String.join(",", comparison.diverging()));
   }
 
   private static String originIds(List<OriginJournal> journals) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
@@ -24,6 +25,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.PoolMembership;
 import io.kintsugi.journal.PoolMembershipStore;
@@ -62,6 +64,7 @@ public final class CatalogRebuilder {
   private final StartRebuild request;
   private final JournalRecordReader reader;
   private final PoolMembershipStore membershipStore;
+  private final AbandonedJournals abandoned;
   private final Set<DefinitionRow> attached = new HashSet<>();
   private final Set<String> acceptedRisks = new LinkedHashSet<>();
   private final Instant started;
@@ -88,6 +91,7 @@ public final class CatalogRebuilder {
     this.request = request;
     reader = new JournalRecordReader(env, keys);
     membershipStore = new PoolMembershipStore(env, keys);
+    abandoned = new AbandonedJournals(env, request.discardJournals());
     started = env.clock().instant();
   }
 
@@ -107,7 +111,7 @@ public final class CatalogRebuilder {
           seq = request.fromEmpty() ? 0 : catalog.seq();
           // An empty catalog adopted the origins' cluster id when it was fenced.
           clusterId = catalog.clusterId();
-          return loadInventory();
+          return loadInventory().compose(_ -> checkRemainingJournals(catalog));
         })
         .compose(_ -> choosePlan())
         .compose(plan ->
@@ -155,12 +159,33 @@ public final class CatalogRebuilder {
     enterPhase(RebuildPhase.READING, loader::progress);
     return loader
         .load()
+        .map(abandoned::exclude)
         .compose(inventory -> {
           loadedInventory = inventory;
           return inventory
               .newestMembership(clusterId)
               .map(this::discoverOrigins)
               .orElseGet(Future::succeededFuture);
+        });
+  }
+
+  /// Discarding journals admits a forked catalog, which must then match all the others.
+  private Future<?> checkRemainingJournals(JournalState catalog) {
+    abandoned.requireFound(clusterId);
+    if (abandoned.isEmpty() || request.fromEmpty()) {
+      return Future.succeededFuture();
+    }
+    return new JournalDivergenceDetector(env, keys)
+        .compare(catalog, inventory())
+        .map(comparison -> {
+          if (!comparison.diverging().isEmpty()) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "Cannot rebuild: the catalog also differs from the journals of %s. Discard these too, or discard the catalog with --from-empty."
+                    .formatted(String.join(", ", comparison.diverging())),
+                FailureReason.CATALOG_FORKED);
+          }
+          return comparison;
         });
   }
 
@@ -230,7 +255,7 @@ public final class CatalogRebuilder {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: changes "
+              "Cannot rebuild: the journal is incomplete, because changes "
                   + plan.gaps()
                   + " are not on any reachable origin. Restore the missing origins or use"
                   + " --accept-gap.",
@@ -271,6 +296,7 @@ public final class CatalogRebuilder {
     var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), epoch);
     return env.bus()
         .request(CatalogJournalContract.BEGIN_REBUILD, begin)
+        .andThen(_ -> CrashPoint.REBUILD_STARTED.hit())
         .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
           enterReplaying(plan);
@@ -290,10 +316,11 @@ public final class CatalogRebuilder {
 
   private Future<Void> rebuild(CatalogRebuildPlan plan) {
     return restore(plan, request.fromEmpty())
-        .compose(membership -> checkOrigins().map(membership))
+        .andThen(_ -> CrashPoint.REBUILD_REPLAYED.hit())
+        .compose(membership -> checkOrigins().compose(_ -> abandoned.delete()).map(membership))
         // Membership files that refer to abandoned changes would keep the catalog fenced.
         .compose(membership ->
-            acceptedRisks.isEmpty()
+            acceptedRisks.isEmpty() && abandoned.isEmpty()
                 ? Future.succeededFuture()
                 : membershipStore.publish(membership, _ -> {}))
         .compose(_ -> {
@@ -306,6 +333,7 @@ public final class CatalogRebuilder {
           return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(epoch));
         })
         .map(contents -> {
+          CrashPoint.REBUILD_FINISHED.hit();
           counts = contents.counts();
           seq = contents.seq();
           return null;

@@ -61,6 +61,16 @@ public final class JournalDivergenceDetector {
       return records.stream().filter(p -> p.firstSeq() <= seq && seq <= p.lastSeq()).findFirst();
     }
 
+    /// Returns the origins that have this change or a later one, separated by commas.
+    String holdersOf(long seq) {
+      return records.stream()
+          .filter(record -> record.lastSeq() >= seq)
+          .map(RecordLocation::originId)
+          .distinct()
+          .sorted()
+          .collect(Collectors.joining(","));
+    }
+
     @Override
     public String toString() {
       var origins = records.stream().map(RecordLocation::originId).distinct().sorted();
@@ -161,7 +171,8 @@ public final class JournalDivergenceDetector {
                   + other
                   + ", created "
                   + formatTime(second.result())
-                  + ". Move the files of the unwanted history away and retry.",
+                  + ". Use --discard-journal %s to drop the first, or --discard-journal %s to drop the second."
+                      .formatted(history.holdersOf(seq), other.holdersOf(seq)),
               FailureReason.JOURNAL_DIVERGED);
         });
   }

@@ -281,7 +281,7 @@ public final class JournalFileStore {
       after = page.next();
     }
     return marker == null
-        ? new JournalFiles(null, null, null, files, null)
+        ? new JournalFiles(null, null, null, files, readMembership())
         : new JournalFiles(
             marker.clusterId(), marker.originId(), marker.incarnation(), files, readMembership());
   }

@@ -16,6 +16,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
@@ -62,7 +63,8 @@ public final class CatalogResource {
     return new StartRebuild(
         Boolean.TRUE.equals(body.flag("dry_run")),
         Boolean.TRUE.equals(body.flag("accept_gap")),
-        Boolean.TRUE.equals(body.flag("from_empty")));
+        Boolean.TRUE.equals(body.flag("from_empty")),
+        Objects.requireNonNullElse(body.texts("discard_journals"), List.of()));
   }
 
   private static JsonObject toJson(JournalView view) {

@@ -1,0 +1,93 @@
+package io.kintsugi;
+
+import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.StartupException;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps a single node that has no key yet from storing one that its origins were not written with.
+/// Such a key would stand in the way of a recovery. All methods block.
+final class ClusterKeyCheck {
+  private final NodeConfig config;
+  private final boolean keyIsNew;
+
+  /// Must be called before the node stores a key.
+  ClusterKeyCheck(NodeConfig config) {
+    this.config = config;
+    // A dangling symlink may point to an unmounted volume.
+    keyIsNew =
+        config.cluster() == null
+            && !Files.exists(config.clusterKeyFile(), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /// Refuses to generate a key if a local disk depends on one.
+  void checkDisks(Future<Void> cancelled) {
+    if (keyIsNew
+        && config.secrets().clusterKey() == null
+        && config.shardOrigins().stream()
+            .filter(origin -> origin.kind() == OriginKind.LOCAL)
+            .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
+            .anyMatch(path -> StartupPrerequisites.hasMarker(path, cancelled))) {
+      throw ClusterKeyException.missing(config.clusterKeyFile());
+    }
+  }
+
+  /// Removes the new key again if origins hold a store and it verifies none of them. This covers
+  /// remote origins, which cannot be opened without a key, and a wrong `KINTSUGI_CLUSTER_KEY`.
+  void checkOrigins(MessageBus bus) {
+    if (!keyIsNew) {
+      return;
+    }
+    var unverified = new ArrayList<String>();
+    for (var origin :
+        bus.request(OriginContract.LIST_ORIGINS, new ListOrigins()).await().origins()) {
+      var files = origin.marker() == MarkerState.FOREIGN ? listJournal(bus, origin) : null;
+      if (origin.owned() || (files != null && files.clusterId() != null)) {
+        return;
+      }
+      if (files != null && (files.membership() != null || !files.files().isEmpty())) {
+        unverified.add(origin.id());
+      }
+    }
+    if (!unverified.isEmpty()) {
+      removeKey();
+      throw config.secrets().clusterKey() == null
+          ? ClusterKeyException.missing(config.clusterKeyFile())
+          : new ClusterKeyException(
+              "KINTSUGI_CLUSTER_KEY is not the key that the origins %s were written with. Restore that from a backup."
+                  .formatted(String.join(", ", unverified)));
+    }
+  }
+
+  private static @Nullable JournalFiles listJournal(MessageBus bus, OriginState origin) {
+    try {
+      return bus.request(OriginJournalContract.LIST_JOURNAL.at(origin.id()), new ListJournal())
+          .await();
+    } catch (KintsugiException _) {
+      return null;
+    }
+  }
+
+  private void removeKey() {
+    try {
+      Files.deleteIfExists(config.clusterKeyFile());
+    } catch (IOException e) {
+      throw new StartupException("Cannot remove " + config.clusterKeyFile() + ": " + e, e);
+    }
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.recover;
+
+import org.jspecify.annotations.NullMarked;
