@@ -1,11 +1,11 @@
 tags:
-  - {name: backup, description: Backup of the state that the origins cannot rebuild}
+  - {name: backup, description: "Backup of settings, alerts and metrics, and the copy of the cluster key"}
 
 paths:
   /admin/backup:
     post:
       operationId: createBackup
-      summary: Back up users, credentials, the audit log, alerts, origin credentials and history
+      summary: Back up users, credentials, policies, the audit log, alerts and history
       tags: [backup]
       x-permission: admin
       responses:
@@ -24,10 +24,34 @@ paths:
             required: [created_at, tables, content, skipped_schemas]
             additionalProperties: false
 
+  /admin/backup/metrics:
+    post:
+      operationId: backUpMetrics
+      summary: Back up a part of the metrics that users have written
+      description: A complete backup file is these parts followed by the content of `/admin/backup`.
+      tags: [backup]
+      x-permission: admin
+      parameters:
+        - name: cursor
+          in: query
+          description: The `next_cursor` of the previous part
+          schema: {type: string}
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              samples: {type: integer}
+              content: {type: string, description: Encrypted with the cluster key; may be empty}
+              next_cursor: {type: [string, "null"]}
+            required: [samples, content, next_cursor]
+            additionalProperties: false
+
   /admin/restore:
     post:
       operationId: restoreBackup
-      summary: Restore a backup in one transaction
+      summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
       parameters:
@@ -37,7 +61,7 @@ paths:
           schema: {type: boolean, default: false}
       requestBody:
         required: true
-        description: The backup file, at most 16 MiB
+        description: Two lines of a backup file, at most 16 MiB
         content:
           application/octet-stream: {schema: {type: string, format: binary}}
       responses:
@@ -53,11 +77,51 @@ paths:
                 type: array
                 description: Schemas in the backup whose feature is not deployed or not available
                 items: {type: string}
-            required: [created_at, tables, dry_run, skipped_schemas]
+              changed_policies:
+                type: array
+                description: Policies that differ from the backup, such as `scan` or `retention/photos`
+                items: {type: string}
+            required: [created_at, tables, dry_run, skipped_schemas, changed_policies]
             additionalProperties: false
+
+  /admin/cluster-key:
+    get:
+      operationId: getClusterKey
+      summary: Get the location of the cluster key and whether a copy is confirmed
+      tags: [backup]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterKeyState"}}
+
+  /admin/cluster-key/confirm:
+    post:
+      operationId: confirmClusterKeyCopy
+      summary: Confirm that a copy of the cluster key exists
+      tags: [backup]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                key_id: {type: string, description: "The id of the copy, which is then checked"}
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterKeyState"}}
 
 components:
   schemas:
+    ClusterKeyState:
+      type: object
+      properties:
+        key_id: {type: string, description: Identifies the key without revealing it}
+        node: {type: string}
+        file: {type: string}
+        copy_confirmed: {type: boolean}
+      required: [key_id, node, file, copy_confirmed]
+      additionalProperties: false
+
     BackupTables:
       type: array
       description: The number of rows that were backed up or restored

@@ -12,6 +12,9 @@ import io.kintsugi.config.ShutdownConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.BackupContract;
+import io.kintsugi.contract.BackupContract.ClusterKeyState;
+import io.kintsugi.contract.BackupContract.GetClusterKeyState;
 import io.kintsugi.contract.ConfigContract;
 import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.contract.JournalContract;
@@ -356,6 +359,14 @@ public final class KintsugiNode {
       LOG.debug("Cannot read the state of the journal", e);
       return false;
     }
+  }
+
+  boolean isKeyCopyConfirmed() {
+    return bus()
+        .request(BackupContract.GET_CLUSTER_KEY_STATE, new GetClusterKeyState())
+        .map(ClusterKeyState::copyConfirmed)
+        .otherwise(false)
+        .await();
   }
 
   /// Returns the number of origins that determines the layout of new buckets.

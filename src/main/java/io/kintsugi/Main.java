@@ -185,6 +185,7 @@ public final class Main {
         System.out.println("  " + recoverCommand("recover", commandLine));
       }
       printInitialCredentials(node.createInitialCredentials());
+      printKeyNotice(config, node);
     }
     if (config.usesDevCredentials()) {
       System.out.println(
@@ -231,6 +232,15 @@ public final class Main {
     if (credentials.accessKey() != null) {
       System.out.println("  AWS_ACCESS_KEY_ID=" + credentials.accessKey());
       System.out.println("  AWS_SECRET_ACCESS_KEY=" + credentials.secretKey());
+    }
+  }
+
+  private static void printKeyNotice(NodeConfig config, KintsugiNode node) {
+    if (!node.isKeyCopyConfirmed()) {
+      System.out.println("cluster key: " + config.clusterKeyFile());
+      System.out.println(
+          "  Nothing can be recovered without it. Copy it to a safe place away from this machine,");
+      System.out.println("  then run 'kintsugi cluster-key confirm COPY'.");
     }
   }
 

@@ -35,6 +35,7 @@ public final class AnalyticsControlVerticle extends VerticleBase {
     bus.handle(AnalyticsContract.AGGREGATE, router::aggregate);
     bus.handle(AnalyticsContract.GET_LATEST_SAMPLES, router::latest);
     bus.handle(AnalyticsContract.EXPORT_HISTORY, router::exportHistory);
+    bus.handle(AnalyticsContract.EXPORT_METRICS, router::exportMetrics);
     bus.handle(AnalyticsContract.RESTORE_HISTORY, router::restoreHistory);
     bus.handle(
         AnalyticsContract.LIST_WORKERS,

@@ -12,6 +12,8 @@ import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricPage;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
@@ -113,12 +115,23 @@ final class PartitionRouter {
   }
 
   Future<PartitionHistory> exportHistory(ExportHistory request) {
-    var leader =
-        directory
-            .leader(request.partition())
-            .orElseThrow(() -> explainNoLeader(request.partition()));
     return env.bus()
-        .request(AnalyticsWorkerContract.EXPORT_PARTITION.at(leader.worker().member()), request);
+        .request(
+            AnalyticsWorkerContract.EXPORT_PARTITION.at(leaderOf(request.partition())), request);
+  }
+
+  Future<MetricPage> exportMetrics(MetricCursor from) {
+    return env.bus()
+        .request(
+            AnalyticsWorkerContract.EXPORT_PARTITION_METRICS.at(leaderOf(from.partition())), from);
+  }
+
+  private String leaderOf(int partition) {
+    return directory
+        .leader(partition)
+        .orElseThrow(() -> explainNoLeader(partition))
+        .worker()
+        .member();
   }
 
   Future<Ingested> restoreHistory(PartitionHistory history) {

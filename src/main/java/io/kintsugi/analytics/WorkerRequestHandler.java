@@ -90,6 +90,9 @@ final class WorkerRequestHandler {
         AnalyticsWorkerContract.EXPORT_PARTITION.at(member),
         request ->
             queryPool.run(() -> storage.replicas().database().exportHistory(request.partition())));
+    bus.handle(
+        AnalyticsWorkerContract.EXPORT_PARTITION_METRICS.at(member),
+        from -> queryPool.run(() -> storage.replicas().database().exportUserMetrics(from)));
     bus.handle(AnalyticsWorkerContract.QUERY_LATEST.at(member), this::latest);
     bus.handle(AnalyticsWorkerContract.COMPUTE, this::compute);
   }

@@ -1,6 +1,7 @@
 package io.kintsugi.backup;
 
 import io.kintsugi.backup.BackupArchive.SchemaDump;
+import io.kintsugi.backup.PolicyBackup.ChangedPolicy;
 import io.kintsugi.contract.BackupContract.BackupSummary;
 import io.kintsugi.contract.BackupContract.TableRows;
 import io.kintsugi.core.FailureCode;
@@ -10,6 +11,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.List;
 
 /// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
 final class BackupRepository {
@@ -23,6 +25,11 @@ final class BackupRepository {
 
   /// A catalog without any change has a random id, which a rebuild replaces.
   private record ClusterIdentity(String id, boolean provisional) {}
+
+  /// The result of restoring the tables.
+  ///
+  /// @param policies those that remain to be restored through the catalog
+  record RestoredTables(BackupSummary summary, List<ChangedPolicy> policies) {}
 
   BackupRepository(PgConnectionConfig database) {
     this.database = database;
@@ -38,14 +45,24 @@ final class BackupRepository {
           schemas.add(tables.dump());
         }
       }
+      schemas.add(PolicyBackup.dump(connection));
       return new BackupArchive(cluster(connection).id(), now, schemas);
     } catch (SQLException e) {
       throw translate("create the backup", e);
     }
   }
 
+  String clusterId() {
+    try (var connection = database.connect()) {
+      begin(connection, Connection.TRANSACTION_READ_COMMITTED);
+      return cluster(connection).id();
+    } catch (SQLException e) {
+      throw translate("create the backup", e);
+    }
+  }
+
   /// Closing the connection without a commit discards a dry run or a failed restore.
-  BackupSummary write(BackupArchive archive, boolean dryRun) {
+  RestoredTables write(BackupArchive archive, boolean dryRun) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
@@ -57,7 +74,13 @@ final class BackupRepository {
       }
       var written = new ArrayList<TableRows>();
       var skipped = new ArrayList<String>();
+      var policies = new ArrayList<ChangedPolicy>();
       for (var dump : archive.schemas()) {
+        if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
+          policies.addAll(PolicyBackup.findChanged(connection, dump));
+          written.add(new TableRows(dump.feature() + ".policy", policies.size()));
+          continue;
+        }
         var scope =
             BackupScope.find(dump.feature())
                 .orElseThrow(
@@ -72,7 +95,9 @@ final class BackupRepository {
       if (!dryRun) {
         connection.commit();
       }
-      return new BackupSummary(archive.createdAt(), written, skipped);
+      var names = policies.stream().map(ChangedPolicy::name).toList();
+      return new RestoredTables(
+          new BackupSummary(archive.createdAt(), written, skipped, names), policies);
     } catch (SQLException e) {
       throw translate("restore", e);
     }

@@ -6,10 +6,13 @@ import io.kintsugi.backup.BackupArchive.SchemaDump;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupFile;
 import io.kintsugi.contract.BackupContract.BackupSummary;
+import io.kintsugi.contract.BackupContract.MetricsPart;
 import io.kintsugi.contract.BackupContract.RestoreBackup;
 import io.kintsugi.contract.BackupContract.TableRows;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -50,7 +53,35 @@ public final class BackupVerticle extends VerticleBase {
     var bus = env.bus();
     bus.handle(BackupContract.CREATE_BACKUP, _ -> runExclusive(() -> create(env)));
     bus.handle(BackupContract.RESTORE_BACKUP, request -> runExclusive(() -> restore(env, request)));
-    return bus.registered();
+    bus.handle(
+        BackupContract.BACK_UP_METRICS, from -> runExclusive(() -> backUpMetrics(env, from)));
+    return blocking(this::keys)
+        .compose(keys -> {
+          var keyCopies = new KeyCopyRegister(env, config().getString("keyFile"), keys.current());
+          bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> keyCopies.get());
+          bus.handle(BackupContract.CONFIRM_KEY_COPY, keyCopies::confirm);
+          return bus.registered();
+        });
+  }
+
+  /// Skips empty pages, so that a store without user metrics needs a single call.
+  private Future<MetricsPart> backUpMetrics(RuntimeEnvironment env, MetricCursor from) {
+    var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
+    return env.bus()
+        .request(AnalyticsContract.EXPORT_METRICS, from)
+        .compose(page -> {
+          var next = page.next();
+          if (page.data().rows() == 0) {
+            return next == null
+                ? Future.succeededFuture(new MetricsPart(0, "", null))
+                : backUpMetrics(env, next);
+          }
+          return blocking(() -> {
+            var dump = HistoryBackup.ofUserMetrics(page.data());
+            var archive = new BackupArchive(repository().clusterId(), now, List.of(dump));
+            return new MetricsPart(page.data().rows(), archive.encode(keys()), next);
+          });
+        });
   }
 
   /// The history is optional: the backup goes without it if analytics is down or it does not fit.
@@ -70,7 +101,7 @@ public final class BackupVerticle extends VerticleBase {
   private BackupFile encode(BackupArchive archive, List<String> skipped) throws IOException {
     var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
     return new BackupFile(
-        new BackupSummary(archive.createdAt(), tables, skipped), archive.encode(keys()));
+        new BackupSummary(archive.createdAt(), tables, skipped, List.of()), archive.encode(keys()));
   }
 
   private static List<TableRows> rowsOf(SchemaDump dump) {
@@ -97,12 +128,16 @@ public final class BackupVerticle extends VerticleBase {
   private Future<BackupSummary> restoreTables(
       RuntimeEnvironment env, BackupArchive archive, boolean dryRun) {
     return blocking(() -> repository().write(archive, dryRun))
-        .onSuccess(summary -> {
-          if (!dryRun) {
-            LOG.warn("Backup restored createdAt={}", summary.createdAt());
-            env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
-            env.bus().publish(BackupContract.BACKUP_RESTORED, summary);
+        .compose(restored -> {
+          var summary = restored.summary();
+          if (dryRun || archive.schemas().isEmpty()) {
+            return Future.succeededFuture(summary);
           }
+          LOG.warn("Backup restored createdAt={}", summary.createdAt());
+          env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+          return PolicyBackup.restore(env, restored.policies())
+              .andThen(_ -> env.bus().publish(BackupContract.BACKUP_RESTORED, summary))
+              .map(summary);
         });
   }
 
@@ -119,7 +154,8 @@ public final class BackupVerticle extends VerticleBase {
         LOG.warn("Metrics history not restored cause=\"{}\"", result.cause().getMessage());
         skipped.add(dump.feature());
       }
-      return Future.succeededFuture(new BackupSummary(summary.createdAt(), tables, skipped));
+      return Future.succeededFuture(
+          new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies()));
     });
   }
 

@@ -13,8 +13,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/// Converts between the metrics history in analytics and its schema in a backup, which has one
-/// table per partition.
+/// Converts between the data in analytics and its schema in a backup, which has one table per
+/// partition of the history, or one for a page of user metrics.
 final class HistoryBackup {
   static final String FEATURE = "analytics";
   static final int VERSION = 1;
@@ -35,7 +35,13 @@ final class HistoryBackup {
         .compose(_ ->
             env.compute(() ->
                 new SchemaDump(
-                    FEATURE, VERSION, parts.stream().map(part -> encode(part.result())).toList())));
+                    FEATURE,
+                    VERSION,
+                    parts.stream().map(part -> encode("history_", part.result())).toList())));
+  }
+
+  static SchemaDump ofUserMetrics(PartitionHistory page) {
+    return new SchemaDump(FEATURE, VERSION, List.of(encode("samples_", page)));
   }
 
   Future<?> restore(SchemaDump dump) {
@@ -50,12 +56,12 @@ final class HistoryBackup {
             .toList());
   }
 
-  private static TableDump encode(PartitionHistory part) {
+  private static TableDump encode(String prefix, PartitionHistory part) {
     var row =
         new JsonObject()
             .put("partition", part.partition())
             .put("content", part.content().toByteArray());
-    return new TableDump("history_" + part.partition(), part.rows(), JsonArray.of(row).encode());
+    return new TableDump(prefix + part.partition(), part.rows(), JsonArray.of(row).encode());
   }
 
   private static PartitionHistory decode(TableDump table) {

@@ -8,6 +8,7 @@ import io.kintsugi.cli.command.CacheCommand;
 import io.kintsugi.cli.command.CatalogCommand;
 import io.kintsugi.cli.command.ChannelsCommand;
 import io.kintsugi.cli.command.ClusterCommand;
+import io.kintsugi.cli.command.ClusterKeyCommand;
 import io.kintsugi.cli.command.CompletionCommand;
 import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.ExplainCommand;
@@ -84,6 +85,7 @@ final class CommandRegistry {
           LoggingCommand.class,
           CatalogCommand.class,
           RebuildCatalogCommand.class,
+          ClusterKeyCommand.class,
           BackupCommand.class,
           RestoreCommand.class,
           ProfilesCommand.class,

@@ -128,11 +128,15 @@ final class PolicyManager {
   /// Reloads when the catalog fence is lifted, replacing the defaults used in the meantime.
   void onFenceChanged(FenceState fence) {
     if (fence.isUnfenced()) {
-      load()
-          .onSuccess(_ -> publish())
-          .onFailure(cause ->
-              LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
+      reload();
     }
+  }
+
+  void reload() {
+    load()
+        .onSuccess(_ -> publish())
+        .onFailure(cause ->
+            LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
   }
 
   /// A fenced catalog rejects writes; the defaults apply until the fence is lifted.

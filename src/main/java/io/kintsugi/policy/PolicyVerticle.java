@@ -1,5 +1,6 @@
 package io.kintsugi.policy;
 
+import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.core.VertxEnvironment;
@@ -21,6 +22,7 @@ public final class PolicyVerticle extends VerticleBase {
         .compose(_ -> {
           var bus = env.bus();
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, manager::onFenceChanged);
+          bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> manager.reload());
           if (bus.isClustered()) {
             bus.subscribe(PolicyContract.POLICIES_SAVED, _ -> manager.scheduleRefresh());
             env.every(REFRESH_INTERVAL, manager::scheduleRefresh);

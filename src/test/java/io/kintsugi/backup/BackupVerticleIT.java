@@ -15,6 +15,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
 import io.kintsugi.contract.analytics.AnalyticsContract.ListWorkers;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
@@ -34,6 +35,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -254,6 +256,45 @@ class BackupVerticleIT {
     assertThat(rows).isBetween(59_000L, 60_000L);
     assertThat(history().count()).isEqualTo(rows);
     assertThat(history().min()).isEqualTo((double) (hours - rows));
+  }
+
+  @Test
+  void userMetricsAreRestoredExactlyAndOnlyOnce() {
+    var deployments = startAnalytics("lost");
+    // More than one page arrives at the same time, with runs of equal samples.
+    ingest(
+        IntStream.range(0, 100_000)
+            .mapToObj(i ->
+                new Sample("user", Math.floorDiv(i, 2), 7 + i / 4, Map.of("half", "" + i / 50_000)))
+            .toArray(Sample[]::new));
+    var original = userMetric();
+    var parts = new ArrayList<String>();
+    for (var from = MetricCursor.START; from != null; ) {
+      var part = client.request(BackupContract.BACK_UP_METRICS, from);
+      parts.add(part.content());
+      from = part.next();
+    }
+    parts.removeIf(String::isEmpty);
+    assertThat(parts).hasSize(2);
+    restore(parts.getFirst());
+    assertThat(userMetric()).isEqualTo(original);
+    deployments.forEach(id -> vertx.undeploy(id).await());
+
+    startAnalytics("new");
+    parts.forEach(this::restore);
+    restore(parts.getLast());
+
+    assertThat(userMetric()).isEqualTo(original);
+    assertThat(original.count()).isEqualTo(100_000 - 4);
+  }
+
+  private Summary userMetric() {
+    var filter = SampleFilter.of("user", 8, Long.MAX_VALUE, Map.of());
+    return client
+        .request(AnalyticsContract.AGGREGATE, new AggregateQuery(filter, List.of(), 0, 0, false))
+        .aggregates()
+        .total()
+        .summary();
   }
 
   private List<String> startAnalytics(String directory) {

@@ -50,7 +50,8 @@ class AllCommandsTest {
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
               + "|/admin/heal/backlog");
 
-  private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";
+  private static final String RESPONSE =
+      "{\"data\": {\"status\": \"healthy\", \"content\": \"x\"}}";
 
   @TempDir private static Path directory;
   private static final Map<String, CliResult> results = new LinkedHashMap<>();

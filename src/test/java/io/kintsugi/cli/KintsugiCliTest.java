@@ -546,7 +546,7 @@ class KintsugiCliTest {
           {"table": "analytics.history_0", "rows": 3}, {"table": "analytics.history_1", "rows": 4}]}
         """;
     assertThat(runWithData(backup, "backup", directory.resolve("file").toString()).out())
-        .containsPattern("Users +2\\nHourly metric values +7\\nSaved");
+        .containsPattern("Users +2\\nHourly metric values +7\\nSamples of user metrics +0\\nSaved");
   }
 
   @Test

@@ -1,131 +1,168 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliResult;
-import io.kintsugi.driver.ExternalS3Server;
-import io.kintsugi.sql.TestPostgres;
 import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
-import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
-import software.amazon.awssdk.regions.Region;
-import software.amazon.awssdk.services.s3.S3Client;
-import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Backs up a node with the CLI, deletes its database and recovers it (F11).
+/// Backs up a node with the CLI, changes and loses parts of it, and restores them (F11).
 @ExtendWith(NodeLogs.class)
 @Tag("smoke")
 class BackupIT {
-  private static final byte[] CONTENT = NodeS3Client.randomBytes(1, 300_000);
+  private static final String SCAN_POLICY = "/admin/policy/scan";
+  private static final String AGGREGATE = "/aggregate?metric=queue&agg=count,avg,p95";
 
   @TempDir private Path data;
   @TempDir private Path scratch;
   private final Map<String, String> environment = new HashMap<>();
 
   @Test
-  @DisplayName("F11: tokens, keys and origin credentials work after a rebuild and a restore")
-  void restoresAfterRebuild() throws Exception {
-    recover(false);
-  }
-
-  @Test
-  @Tag("long")
-  void restoreGivesRebuildTheCredentialsOfRemoteOrigins() throws Exception {
-    recover(true);
-  }
-
-  private void recover(boolean restoreFirst) throws Exception {
+  @DisplayName("F11: a restore brings back policies, rules and metrics, but no revoked credential")
+  void restoresSettingsAndMetrics() throws Exception {
     var backup = scratch.resolve("node.backup");
-    try (var cloud =
-            ExternalS3Server.startS3Proxy(Files.createDirectory(scratch.resolve("cloud")));
-        var node = RunningNode.start(data)) {
+    try (var node =
+        RunningNode.start(
+            data, "--verticles", Path.of("verticles.json").toAbsolutePath().toString())) {
       environment.put("KINTSUGI_URL", node.httpUrl());
-      populate(node, cloud);
+      confirmKeyCopy();
+      populate(node);
       var token = cli("tokens add --user viewer").path("token").asText();
-      var key = cli("keys add --user viewer --grant photos=read");
-      cli("backup " + backup);
+      var revoked = cli("tokens add --user viewer");
+      var metrics = aggregate(node);
+      assertThat(run("backup " + backup).out()).containsPattern("Samples of user metrics +3\\n");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(backup)))
           .isEqualTo("rw-------");
       assertThat(run("backup " + backup).err()).contains("already exists");
       assertThat(runAs(token, "backup --force " + backup).err()).contains("FORBIDDEN");
       assertThat(runAs(token, "restore " + backup).err()).contains("FORBIDDEN");
 
+      cli("tokens remove " + revoked.path("id").asText());
+      undoSettings(node);
       node.terminate();
-      TestPostgres.remove(data.resolve("postgres"));
-      TestPostgres.installTemplate(data);
+      Files.move(data.resolve("analytics"), scratch.resolve("lost"));
       node.restart();
       environment.put("KINTSUGI_URL", node.httpUrl());
-      if (restoreFirst) {
-        cli("restore " + backup);
-        assertThat(cli("rebuild-catalog").at("/rebuild/refused")).isEmpty();
-      } else {
-        assertThat(cli("rebuild-catalog").at("/rebuild/refused").toString()).contains("cloud");
-        cli("restore --dry-run " + backup);
-        assertThat(runAs(token, "status").err()).contains("AUTH_ERROR");
-        assertThatThrownBy(() -> download(node, key)).isInstanceOf(S3Exception.class);
-        cli("restore " + backup);
-      }
+      awaitAnalytics(node);
+      requireRefusalOfDamagedFiles(backup);
+      assertThat(cli("restore --dry-run " + backup).path("changed_policies").toString())
+          .isEqualTo("[\"bucket-policy/photos\",\"retention/photos\",\"scan\"]");
+      assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt()).isEqualTo(5);
+
+      assertThat(run("restore " + backup).out()).contains("Changed policy retention/photos");
 
       assertThat(runAs(token, "status").code()).isZero();
-      assertThat(download(node, key)).isEqualTo(CONTENT);
+      assertThat(run("status").out()).doesNotContain("Reminder");
+      assertThat(aggregate(node)).isEqualTo(metrics).contains("30");
       assertThat(node.rest().get("/api/v1/monitoring/rules/HealStalled").path("threshold").asInt())
           .isEqualTo(9);
       assertThat(cli("audit").toString()).containsSubsequence("restoreBackup", "createBackup");
-      await()
-          .atMost(Duration.ofMinutes(1))
-          .untilAsserted(() -> {
-            assertThat(cli("origins show cloud").path("health").asText()).isEqualTo("healthy");
-            assertThat(cli("origins show disk-8").path("health").asText()).isEqualTo("unhealthy");
-          });
-      Files.writeString(backup, Files.readString(backup).replace("created=2", "created=1"));
-      assertThat(run("restore " + backup).err()).contains("is damaged", "INVALID_REQUEST");
+      assertThat(cli("retention show --bucket photos").path("rules")).hasSize(1);
+      assertThat(cli("retention show --bucket reused").path("rules")).isEmpty();
+      try (var store = new NodeS3Client(node.s3Url())) {
+        await()
+            .ignoreExceptions()
+            .untilAsserted(() -> {
+              assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt())
+                  .isEqualTo(3);
+              assertThat(store.client().getBucketPolicy(get -> get.bucket("photos")).policy())
+                  .contains("photos/*");
+            });
+      }
+      assertThat(cli("restore " + backup).path("changed_policies")).isEmpty();
     }
   }
 
-  private void populate(RunningNode node, ExternalS3Server cloud) throws Exception {
-    var secret = Files.writeString(scratch.resolve("secret"), ExternalS3Server.SECRET_KEY);
-    var accessKey = Files.writeString(scratch.resolve("access"), ExternalS3Server.ACCESS_KEY);
-    cli(
-        "origins add cloud s3 endpoint=%s bucket=%s path_style=true --credential-file access_key=%s --credential-file secret_key=%s"
-            .formatted(cloud.endpoint(), ExternalS3Server.BUCKET, accessKey, secret));
-    cli("buckets add photos --layout 4+2");
+  private void confirmKeyCopy() throws Exception {
+    assertThat(run("status").out()).contains("Reminder", data.resolve("cluster.key").toString());
+    var copy = Files.writeString(scratch.resolve("copy"), "0".repeat(64));
+    assertThat(run("cluster-key confirm " + copy).err()).contains("not this store's cluster key");
+    Files.writeString(copy, "0".repeat(63));
+    assertThat(run("cluster-key confirm " + copy).err()).contains("is not a cluster key");
+    assertThat(cli("cluster-key").path("copy_confirmed").asBoolean()).isFalse();
+    Files.writeString(copy, Files.readString(data.resolve("cluster.key")));
+    cli("cluster-key confirm " + copy);
+    cli("cluster-key confirm");
+  }
+
+  private void populate(RunningNode node) throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
-      store.put("photos", "one", CONTENT);
+      for (var bucket : List.of("photos", "reused")) {
+        store.createBucket(bucket);
+        store.client().putBucketPolicy(put -> put.bucket(bucket).policy(publicReadPolicy(bucket)));
+        cli("retention add old --bucket " + bucket + " --prefix tmp/ --set expire_after=30d");
+      }
     }
-    cli("origins force disk-8 unhealthy --for 1h");
+    cli("policy scan --set concurrent_scanners=3");
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":9}");
     cli("users add viewer --permission monitoring:read");
+    awaitAnalytics(node);
+    try (var http = HttpClient.newHttpClient()) {
+      for (int value = 10; value <= 30; value += 10) {
+        var sample = BodyPublishers.ofString("{\"key\":\"queue\",\"value\":" + value + "}");
+        var request = HttpRequest.newBuilder(URI.create(node.httpUrl() + "/metrics")).POST(sample);
+        assertThat(http.send(request.build(), BodyHandlers.discarding()).statusCode())
+            .isLessThan(300);
+      }
+    }
   }
 
-  private static byte[] download(RunningNode node, JsonNode key) {
-    var credentials =
-        AwsBasicCredentials.create(
-            key.path("access_key").asText(), key.path("secret_key").asText());
-    try (var client =
-        S3Client.builder()
-            .endpointOverride(URI.create(node.s3Url()))
-            .region(Region.US_EAST_1)
-            .credentialsProvider(StaticCredentialsProvider.create(credentials))
-            .forcePathStyle(true)
-            .httpClientBuilder(UrlConnectionHttpClient.builder())
-            .build()) {
-      return client.getObjectAsBytes(request -> request.bucket("photos").key("one")).asByteArray();
+  private static String publicReadPolicy(String bucket) {
+    return """
+    {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*",
+    "Action":"s3:GetObject","Resource":"arn:aws:s3:::%s/*"}]}
+    """
+        .formatted(bucket);
+  }
+
+  private static String aggregate(RunningNode node) throws Exception {
+    var result = AdminApiClient.readTree(node.rest().text(AGGREGATE));
+    return result.findValues("count") + " " + result.findValues("p95");
+  }
+
+  private void undoSettings(RunningNode node) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.client().deleteBucketPolicy(delete -> delete.bucket("photos"));
+      store.client().deleteBucket(delete -> delete.bucket("reused"));
+      store.createBucket("reused");
     }
+    cli("retention remove old --bucket photos");
+    cli("policy scan --set concurrent_scanners=5");
+    node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":7}");
+  }
+
+  private void requireRefusalOfDamagedFiles(Path backup) throws Exception {
+    var lines = Files.readAllLines(backup);
+    var damaged = Files.write(scratch.resolve("damaged"), lines.subList(0, 2));
+    assertThat(run("restore " + damaged).err()).contains("its end is missing");
+    Files.writeString(damaged, Files.readString(backup).replaceFirst("created=2", "created=1"));
+    assertThat(run("restore " + damaged).err()).contains("is damaged", "INVALID_REQUEST");
+  }
+
+  private void awaitAnalytics(RunningNode node) {
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .pollInterval(Duration.ofSeconds(1))
+        .ignoreExceptions()
+        .until(() -> node.rest().post("/admin/backup", "").path("skipped_schemas").isEmpty());
   }
 
   private JsonNode cli(String command) {

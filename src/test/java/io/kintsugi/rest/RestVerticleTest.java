@@ -233,7 +233,7 @@ class RestVerticleTest extends RestFixture {
         // See AnalyticsControlVerticleTest.
         continue;
       }
-      if (template.matches("/admin/(backup|restore)")) {
+      if (template.matches("/admin/(backup|restore|cluster-key).*")) {
         // These need a database; see BackupIT.
         continue;
       }

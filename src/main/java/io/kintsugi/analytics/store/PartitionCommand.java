@@ -22,6 +22,7 @@ public sealed interface PartitionCommand {
   int BATCH = 1;
   int ROLL_UP = 2;
   int RESTORE = 3;
+  int RESTORE_ROWS = 4;
 
   /// The samples of one series within a batch.
   ///
@@ -39,17 +40,22 @@ public sealed interface PartitionCommand {
     static final int POINT_BYTES = 2 * Integer.BYTES + 3 * Double.BYTES;
 
     byte[] encode() {
-      var bytes = new ByteArrayOutputStream();
-      try (var out = new DataOutputStream(bytes)) {
-        out.writeByte(RESTORE);
-        out.writeInt(series.size());
-        for (var one : series) {
-          writeSeries(out, one.key(), one.tags(), one.points().array());
-        }
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
-      return bytes.toByteArray();
+      return encodeSeries(new byte[] {RESTORE}, series);
+    }
+  }
+
+  /// Adds samples or roll-ups as they were stored, except for those that the partition still has.
+  /// Backups store this command. A point is the timestamp and the time of arrival as longs, the
+  /// histogram bucket as an int, the count as a long, and the sum, minimum and maximum as doubles.
+  ///
+  /// @param stepMillis the length of a roll-up, or 0 for samples, where the count is that of equal
+  ///   samples
+  record RestoreRows(int stepMillis, List<SeriesPoints> series) implements PartitionCommand {
+    static final int POINT_BYTES = 3 * Long.BYTES + Integer.BYTES + 3 * Double.BYTES;
+
+    byte[] encode() {
+      var header = ByteBuffer.allocate(1 + Integer.BYTES).put((byte) RESTORE_ROWS);
+      return encodeSeries(header.putInt(stepMillis).array(), series);
     }
   }
 
@@ -91,6 +97,20 @@ public sealed interface PartitionCommand {
     return bytes.toByteArray();
   }
 
+  private static byte[] encodeSeries(byte[] header, List<SeriesPoints> series) {
+    var bytes = new ByteArrayOutputStream();
+    try (var out = new DataOutputStream(bytes)) {
+      out.write(header);
+      out.writeInt(series.size());
+      for (var one : series) {
+        writeSeries(out, one.key(), one.tags(), one.points().array());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteArray();
+  }
+
   private static void writeSeries(
       DataOutputStream out, String key, Map<String, String> tags, byte[] points)
       throws IOException {
@@ -120,6 +140,7 @@ public sealed interface PartitionCommand {
       case BATCH -> new Batch(in.readUTF(), in.readLong(), readSeries(in));
       case ROLL_UP -> new RollUp(in.readLong(), in.readLong(), in.readLong());
       case RESTORE -> new Restore(readSeries(in));
+      case RESTORE_ROWS -> new RestoreRows(in.readInt(), readSeries(in));
       default -> throw new IOException("Unknown partition command " + kind);
     };
   }

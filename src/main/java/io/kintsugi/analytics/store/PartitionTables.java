@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.analytics.store.PartitionCommand.Batch;
 import io.kintsugi.analytics.store.PartitionCommand.Restore;
+import io.kintsugi.analytics.store.PartitionCommand.RestoreRows;
 import io.kintsugi.analytics.store.PartitionCommand.RollUp;
 import io.kintsugi.analytics.store.PartitionCommand.SeriesPoints;
 import io.kintsugi.contract.analytics.AnalyticsContract;
@@ -16,6 +17,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.SequencedSet;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,7 +35,7 @@ public final class PartitionTables {
   static final int MAX_SERIES = 50_000;
   static final int MAX_SERIES_PER_KEY = 10_000;
   private static final int REMEMBERED_BATCHES = 20_000;
-  private static final long MINUTE_MILLIS = 60_000;
+  static final long MINUTE_MILLIS = 60_000;
   static final long HOUR_MILLIS = 3_600_000;
   private static final List<String> TABLES = List.of("series", "samples", "rollups", "entries");
 
@@ -88,6 +90,49 @@ public final class PartitionTables {
       """
           .replace("$hour", "" + HOUR_MILLIS)
           .replace("$bucket", PartitionScan.BUCKET);
+
+  /// Selects the staged rows that the partition has at no other resolution. A roll-up has absorbed
+  /// everything in its interval that arrived before its own `received`. The step is `%1$d`.
+  private static final String NOT_ABSORBED =
+      """
+      (SELECT r.* FROM (FROM $p.rollups WHERE step = 0) r
+         ANTI JOIN (FROM $p.rollups WHERE step = $minute AND step > %1$d) m
+           ON m.series_id = r.series_id AND m.ts = r.ts // $minute * $minute
+          AND m.received >= r.received
+         ANTI JOIN (FROM $p.rollups WHERE step = $hour AND step > %1$d) h
+           ON h.series_id = r.series_id AND h.ts = r.ts // $hour * $hour
+          AND h.received >= r.received)
+      """
+          .replace("$minute", "" + MINUTE_MILLIS)
+          .replace("$hour", "" + HOUR_MILLIS);
+
+  /// Adds the staged samples that are missing. They arrived between `%2$d` and `%3$d`.
+  private static final String MERGE_SAMPLES =
+      """
+      INSERT INTO $p.samples
+        FROM (SELECT series_id, ts, low, received FROM (SELECT *, unnest(range(n)) FROM $staged)
+              EXCEPT ALL FROM $p.samples WHERE received BETWEEN %2$d AND %3$d) ORDER BY 4, 1, 2;
+      DELETE FROM $p.rollups WHERE step = 0;
+      """
+          .replace("$staged", NOT_ABSORBED);
+
+  /// Adds the staged roll-ups that are missing, unless the partition has what they were made of.
+  private static final String MERGE_ROLL_UPS =
+      """
+      INSERT INTO $p.rollups
+        SELECT s.series_id, s.ts, %1$d, s.bucket, s.n, s.total, s.low, s.high, s.received
+          FROM $staged s
+          ANTI JOIN (FROM $p.rollups WHERE step = %1$d AND received BETWEEN %2$d AND %3$d) same
+            USING (series_id, ts, bucket, received)
+          ANTI JOIN (SELECT series_id, ts, received FROM $p.samples WHERE received <= %3$d
+                     UNION ALL SELECT series_id, ts, received FROM $p.rollups
+                      WHERE step > 0 AND step < %1$d AND received <= %3$d) finer
+            ON finer.series_id = s.series_id AND finer.ts // %1$d * %1$d = s.ts
+           AND finer.received <= s.received
+         ORDER BY 9, 1, 2;
+      DELETE FROM $p.rollups WHERE step = 0;
+      """
+          .replace("$staged", NOT_ABSORBED);
 
   private final DuckDBConnection connection;
   private final String schema;
@@ -206,6 +251,11 @@ public final class PartitionTables {
         execute(MERGE_RESTORED);
         commit(index, null);
       }
+      case RestoreRows rows -> {
+        connection.setAutoCommit(false);
+        merge(rows);
+        commit(index, null);
+      }
       case RollUp(long raw, long minutes, long hours) -> {
         connection.setAutoCommit(false);
         execute(String.format(Locale.ROOT, ROLL_UP, raw, minutes, hours));
@@ -229,6 +279,28 @@ public final class PartitionTables {
       }
       rows.flush();
     }
+  }
+
+  private void merge(RestoreRows restored) throws SQLException {
+    addMissingSeries(restored.series());
+    var arrivals = new LongSummaryStatistics();
+    try (var rows = connection.createAppender(schema, "rollups")) {
+      for (var series : restored.series()) {
+        int id = requireNonNull(seriesIds.get(series.fingerprint()));
+        for (var points = series.points(); points.hasRemaining(); ) {
+          rows.beginRow().append(id).append(points.getLong()).append(0);
+          long receivedMillis = points.getLong();
+          arrivals.accept(receivedMillis);
+          rows.append(points.getInt()).append(points.getLong()).append(points.getDouble());
+          rows.append(points.getDouble()).append(points.getDouble());
+          rows.append(receivedMillis).endRow();
+        }
+      }
+      rows.flush();
+    }
+    int step = restored.stepMillis();
+    var sql = step == 0 ? MERGE_SAMPLES : MERGE_ROLL_UPS;
+    execute(String.format(Locale.ROOT, sql, step, arrivals.getMin(), arrivals.getMax()));
   }
 
   private void addMissingSeries(List<SeriesPoints> all) throws SQLException {

@@ -5,6 +5,8 @@ import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricPage;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -107,6 +109,13 @@ public final class SampleDatabase implements AutoCloseable {
     try (var connection = root.duplicate()) {
       connection.setAutoCommit(false);
       return HistoryExport.run(connection, partition);
+    }
+  }
+
+  public MetricPage exportUserMetrics(MetricCursor from) throws SQLException {
+    try (var connection = root.duplicate()) {
+      connection.setAutoCommit(false);
+      return UserMetricExport.run(connection, from);
     }
   }
 

@@ -1,10 +1,12 @@
 package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.PrivateFiles;
 import io.kintsugi.cli.Subcommand;
 import java.io.IOException;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -12,12 +14,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi backup`: saves the state that the origins cannot rebuild to a file.
+/// `kintsugi backup`: saves settings, alerts and metrics to a file.
 @Command(
     name = "backup",
     mixinStandardHelpOptions = true,
     description = {
-      "Backs up users, keys, alerts, origin credentials and metrics history.",
+      "Backs up users, keys, policies, alerts, the audit log and metrics.",
       "The file is encrypted with the cluster key, which you must keep separately."
     })
 public final class BackupCommand extends Subcommand implements Callable<Integer> {
@@ -39,7 +41,13 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
       throw new CliException("BAD_RESPONSE", api().base() + " returned no backup");
     }
     try {
-      PrivateFiles.write(file, content);
+      // The main part comes last, so that a file without its end is recognized.
+      PrivateFiles.write(
+          file,
+          writer -> {
+            writeUserMetrics(writer, data);
+            writer.write(content);
+          });
     } catch (IOException e) {
       throw CliException.fileError("FAILED", "write", file, e);
     }
@@ -58,5 +66,30 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
               }
               out().println("Saved " + file + ". Restoring it requires the cluster key.");
             });
+  }
+
+  /// Adds the number of samples to `summary`, or does nothing if analytics was already found down.
+  private void writeUserMetrics(Writer writer, ObjectNode summary) throws IOException {
+    long samples = 0;
+    try {
+      for (var query = ""; ; ) {
+        var part = api().post("/admin/backup/metrics" + query, null);
+        writer.write(part.path("content").asText());
+        samples += part.path("samples").asLong();
+        if (!part.hasNonNull("next_cursor")) {
+          break;
+        }
+        query = "?cursor=" + AdminApiClient.escape(part.path("next_cursor").asText());
+      }
+    } catch (CliException e) {
+      if (samples > 0 || summary.path("skipped_schemas").isEmpty()) {
+        throw e;
+      }
+    }
+    summary
+        .withArrayProperty("tables")
+        .addObject()
+        .put("table", BackupSummary.SAMPLES)
+        .put("rows", samples);
   }
 }

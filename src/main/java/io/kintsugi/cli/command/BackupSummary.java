@@ -6,6 +6,8 @@ import java.util.LinkedHashMap;
 
 /// Describes the content of a backup in the user's terms instead of by database table.
 final class BackupSummary {
+  static final String SAMPLES = "analytics.samples";
+
   private BackupSummary() {}
 
   static TextTable table(JsonNode tables) {
@@ -31,7 +33,14 @@ final class BackupSummary {
       case "alert.silence" -> "Silences";
       case "catalog.health_override" -> "Health overrides";
       case "catalog.origin_secret" -> "Origin credentials";
-      case "access.bootstrap", "alert.notified_alert" -> "";
+      case "policies.policy" -> "Policies";
+      case SAMPLES -> "Samples of user metrics";
+      case "access.bootstrap",
+          "access.ended_session",
+          "access.used_user_name",
+          "access.revoked_credential",
+          "alert.notified_alert" ->
+          "";
       default -> table.startsWith("analytics.history_") ? "Hourly metric values" : table;
     };
   }

@@ -28,6 +28,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     var status = (ObjectNode) api.get("/status/health");
     status.set("capacity", fetchSection(() -> sumCapacity(api.get("/api/v1/origins"))));
     status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
+    status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
     return root().print(status, () -> print(status));
   }
 
@@ -94,6 +95,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     warnings.addAll(durability.path("shared_devices").findValuesAsText("warning"));
     durability.path("warnings").forEach(warning -> warnings.add(warning.asText()));
     warnings.forEach(warning -> printLine("Warning", warning));
+    if (!status.at("/cluster_key/copy_confirmed").asBoolean(true)) {
+      printLine("Reminder", ClusterKeyCommand.reminder(status.path("cluster_key")));
+    }
     out().println();
     var table = new TextTable("SUBSYSTEM", "STATUS", "LAST CHECK", "ERROR");
     for (var subsystem : status.path("subsystems").properties()) {

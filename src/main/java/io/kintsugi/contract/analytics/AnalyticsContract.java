@@ -51,16 +51,34 @@ public final class AnalyticsContract {
       new RpcMethod<>(
           "analytics.call.export-history.v1", ExportHistory.class, PartitionHistory.class, 12_000);
 
-  /// Adds the exported hours in which a series has no data, so it is idempotent.
+  /// Exports a page of the metrics that users have written, at most 2 MB.
+  public static final RpcMethod<MetricCursor, MetricPage> EXPORT_METRICS =
+      new RpcMethod<>(
+          "analytics.call.export-metrics.v1", MetricCursor.class, MetricPage.class, 12_000);
+
+  /// Adds the part of an export that the partition does not have, so it is idempotent.
   public static final RpcMethod<PartitionHistory, Ingested> RESTORE_HISTORY =
       new RpcMethod<>(
           "analytics.call.restore-history.v1", PartitionHistory.class, Ingested.class, 12_000);
 
   public record ExportHistory(int partition) {}
 
-  /// Hourly summaries of Kintsugi's own history.
+  /// A position in the export of user metrics.
   ///
-  /// @param rows the number of summaries, one per series and hour
+  /// @param resolution 0 for samples, 1 for minutes and 2 for hours
+  /// @param offset the number of rows that arrived at `receivedMillis` and were already exported
+  public record MetricCursor(int partition, int resolution, long receivedMillis, long offset) {
+    public static final MetricCursor START = new MetricCursor(0, 0, 0, 0);
+  }
+
+  /// A page of user metrics, which may be empty.
+  ///
+  /// @param next null after the last page
+  public record MetricPage(PartitionHistory data, @Nullable MetricCursor next) {}
+
+  /// Hourly summaries of Kintsugi's own history, or user metrics.
+  ///
+  /// @param rows the number of summaries, or of the samples that the user metrics represent
   /// @param content an encoding that only analytics interprets
   public record PartitionHistory(int partition, long rows, InlineBytes content) {}
 

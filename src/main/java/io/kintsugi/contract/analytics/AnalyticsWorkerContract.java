@@ -6,6 +6,8 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ExportHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingested;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.LatestSamples;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricPage;
 import io.kintsugi.contract.analytics.AnalyticsContract.PartitionHistory;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
@@ -42,6 +44,13 @@ public final class AnalyticsWorkerContract {
           "analytics.call.export-partition.v1",
           ExportHistory.class,
           PartitionHistory.class,
+          10_000);
+
+  public static final RpcMethod<MetricCursor, MetricPage> EXPORT_PARTITION_METRICS =
+      new RpcMethod<>(
+          "analytics.call.export-partition-metrics.v1",
+          MetricCursor.class,
+          MetricPage.class,
           10_000);
 
   /// Queries the partitions that this node's worker leads. It has no target.

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
@@ -66,6 +67,7 @@ public final class PoolManager {
         OriginRegistryContract.EXPLAIN_PLACEMENT,
         request -> Future.succeededFuture(explain(request)));
     bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> reload());
+    bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> reload());
     env.every(RELOAD_INTERVAL, this::reload);
     reload();
   }

@@ -1,12 +1,13 @@
 import { html } from '../lib.js';
-import { url, useResource } from '../api.js';
+import { can, request, url, useResource } from '../api.js';
 import { connection, recentEvents } from '../events.js';
-import { Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
+import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
 import { assessSafety, countObjects, withServices } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { HealProgress, ScanButton } from './tasks.js';
 
+const CLUSTER_KEY = '/admin/cluster-key';
 const MAX_ALERTS = 4;
 const MAX_EVENTS = 6;
 const OLD_REPORT_MILLIS = 60_000;
@@ -139,6 +140,19 @@ function Components({ health }) {
     <//>`;
 }
 
+function KeyReminder() {
+  const { data: key } = useResource(CLUSTER_KEY, ['system']);
+  return key?.copy_confirmed === false && html`
+    <div class="alert alert-warning d-flex flex-wrap align-items-center gap-3" id="key-reminder" role="note">
+      <div class="text-break me-auto">
+        <strong>Keep a copy of the cluster key.</strong> Nothing can be recovered without it.<br />
+        Copy <code>${key.file}</code> from ${key.node} to a safe place away from that machine.
+      </div>
+      ${can('admin') && html`
+        <${ActionButton} action=${() => request('POST', `${CLUSTER_KEY}/confirm`, {})} done="The copy of the cluster key is confirmed">I have a copy<//>`}
+    </div>`;
+}
+
 export function OverviewPage() {
   const durability = useResource('/api/v1/durability', ['task', 'storage', 'system'], 5_000);
   const health = useResource('/api/v1/health', ['system', 'storage']);
@@ -148,6 +162,7 @@ export function OverviewPage() {
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
     <${Verdict} durability=${durability} health=${health} />
+    <${KeyReminder} />
     ${durability.data?.warnings?.map((text) => html`<div class="alert alert-warning text-break" role="note">${text}</div>`)}
     <div class="stats">
       <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>

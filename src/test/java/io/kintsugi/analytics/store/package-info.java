@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.analytics.store;
+
+import org.jspecify.annotations.NullMarked;
