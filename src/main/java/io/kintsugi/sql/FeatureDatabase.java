@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
 
 /// The connection pool of a feature that owns a PostgreSQL schema next to the catalog.
 ///
-/// The schema has its own migrations in `db/<schema>` and its own migration history. It is not
-/// journaled and is unaffected by the catalog's fence. Statements use unqualified table names.
+/// The schema has its own migrations in `db/<schema>` and its own migration history. Its tables are
+/// journaled only if a migration declares them so. The pool is unaffected by the catalog's fence.
+/// Statements use unqualified table names.
 public final class FeatureDatabase {
   private static final Duration READ_TIMEOUT = Duration.ofMinutes(1);
 

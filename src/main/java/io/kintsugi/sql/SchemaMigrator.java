@@ -1,6 +1,7 @@
 package io.kintsugi.sql;
 
 import io.kintsugi.sql.DatabaseSetupException.Code;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.FlywayException;
@@ -20,7 +21,9 @@ public final class SchemaMigrator {
   /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
   /// Flyway's lock. Fails with UNREACHABLE or MIGRATION_FAILED.
   public static int migrate(PgConnectionConfig address) {
-    return migrate(address, LOCATION);
+    int applied = migrate(address, LOCATION);
+    attachJournaledTables(address);
+    return applied;
   }
 
   static int migrate(PgConnectionConfig address, String location) {
@@ -36,9 +39,24 @@ public final class SchemaMigrator {
     }
   }
 
-  /// Creates a feature's own schema if necessary and applies the migrations in `db/<schema>`.
+  /// Creates a feature's own schema if necessary and applies the migrations in `db/<schema>`. The
+  /// catalog must have been migrated.
   public static int migrateSchema(PgConnectionConfig address, String schema) {
-    return migrate(address, flyway(address, "classpath:db/" + schema).schemas(schema));
+    int applied = migrate(address, flyway(address, "classpath:db/" + schema).schemas(schema));
+    attachJournaledTables(address);
+    return applied;
+  }
+
+  /// Starts journaling newly declared tables, and fills them if a rebuild has restored their rows.
+  /// Runs after all migrations, because those rows may have columns that a later one adds.
+  private static void attachJournaledTables(PgConnectionConfig address) {
+    try (var connection =
+            DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+        var statement = connection.createStatement()) {
+      statement.execute("SELECT attach_journaled_tables()");
+    } catch (SQLException failure) {
+      throw describe(address, failure);
+    }
   }
 
   private static int migrate(PgConnectionConfig address, FluentConfiguration flyway) {
@@ -58,8 +76,7 @@ public final class SchemaMigrator {
     }
   }
 
-  private static DatabaseSetupException describe(
-      PgConnectionConfig address, FlywayException failure) {
+  private static DatabaseSetupException describe(PgConnectionConfig address, Exception failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof SQLException sqlException && isConnectionFailure(sqlException)) {
         return unreachable(address, sqlException, failure);

@@ -34,6 +34,7 @@ class CatalogFenceIT {
           "BEGIN_REBUILD",
           "LOAD_SNAPSHOT",
           "REPLAY_CHANGES",
+          "RESTORE_TABLES",
           "FIND_UNKNOWN_WRITES",
           "COUNT_UNREADABLE",
           "FIND_PACKS_WITH_GAPS",

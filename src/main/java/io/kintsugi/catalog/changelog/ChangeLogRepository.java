@@ -7,9 +7,11 @@ import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.AwaitJournal;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangesAvailable;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CheckFence;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
@@ -84,10 +86,28 @@ public final class ChangeLogRepository {
         });
   }
 
+  /// Appends the queued writes of journaled tables first. That must not extend a database that was
+  /// rolled back, which an additional read before it reveals.
   public Future<ChangePage> read(ReadChanges request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
       throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
+    var pending =
+        fence.state().isUnfenced() ? JournaledTables.hasPending(db) : Future.succeededFuture(false);
+    return pending
+        .compose(hasPending ->
+            hasPending
+                ? readPage(request).compose(_ -> appendPendingRows())
+                : Future.succeededFuture())
+        .compose(_ -> readPage(request));
+  }
+
+  private Future<Void> appendPendingRows() {
+    fence.requireUnfenced();
+    return JournaledTables.appendPending(db);
+  }
+
+  private Future<ChangePage> readPage(ReadChanges request) {
     // The cursor proves that this sequence number was once committed.
     var watermark = rollbackDetector.watermark();
     rollbackDetector.recordCommit(request.afterSeq(), watermark);
@@ -157,6 +177,21 @@ public final class ChangeLogRepository {
               .compose(_ -> Future.<CommitResult>failedFuture(failure));
       default -> Future.failedFuture(failure);
     };
+  }
+
+  /// Checks the fence against the current database, which may have just been rolled back.
+  public Future<EmptyResponse> checkFence(CheckFence request) {
+    return verifyEndOfLog().map(new EmptyResponse());
+  }
+
+  /// Waits for the journal unless the store has no shard origin to hold one.
+  public Future<EmptyResponse> awaitJournalIfAny(AwaitJournal request) {
+    var response = new EmptyResponse();
+    return db.query("SELECT " + JournaledTables.HAS_ORIGIN)
+        .compose(rows ->
+            rows.iterator().next().getBoolean(0)
+                ? awaitJournal(response)
+                : Future.succeededFuture(response));
   }
 
   /// Returns `response` once all committed changes are journaled on enough origins, or fails with

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.recovery;
 import io.kintsugi.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -24,8 +25,10 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
 import io.kintsugi.contract.catalog.CatalogJournalContract.PacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayResult;
+import io.kintsugi.contract.catalog.CatalogJournalContract.RestoreTables;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnreadableCount;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -52,7 +55,7 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                origin_definition, bucket_document,
                origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
-               heal_request, heal_request_task, tree_object, bucket_usage
+               heal_request, heal_request_task, tree_object, bucket_usage, journaled_row
       RESTART IDENTITY CASCADE
       """;
 
@@ -219,6 +222,12 @@ public final class CatalogRebuildRepository {
     }
   }
 
+  public Future<EmptyResponse> restoreTables(RestoreTables request) {
+    fence.requireFenced();
+    return inRebuildTransaction(
+        db, request.epoch(), tx -> JournaledTables.restore(tx).map(new EmptyResponse()));
+  }
+
   public Future<UnknownWrites> findUnknownWrites(FindUnknownWrites request) {
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
     return db.query(FIND_UNKNOWN_WRITES, (Object) ids)
@@ -279,6 +288,8 @@ public final class CatalogRebuildRepository {
     return chain
         .compose(_ -> db.query("SELECT count(*) FROM upload WHERE state = 'open'"))
         .onSuccess(rows -> counts.put("open_uploads", rows.iterator().next().getLong(0)))
+        .compose(_ -> JournaledTables.count(db))
+        .onSuccess(counts::putAll)
         .compose(_ -> changeLog.getState(new GetJournalState()))
         .map(state -> new CatalogContents(state.seq(), counts));
   }

@@ -17,6 +17,12 @@ public final class CatalogRecoveryHandlers {
     dispatcher.handle(
         CatalogJournalContract.READ_CHANGES, IGNORE_FENCE, dispatcher.changeLog()::read);
     dispatcher.handle(CatalogJournalContract.SET_FENCE, IGNORE_FENCE, dispatcher.fence()::set);
+    dispatcher.handle(
+        CatalogJournalContract.CHECK_FENCE, CHECK_FENCE, dispatcher.changeLog()::checkFence);
+    dispatcher.handle(
+        CatalogJournalContract.AWAIT_JOURNAL,
+        CHECK_FENCE,
+        dispatcher.changeLog()::awaitJournalIfAny);
     var snapshots = new SnapshotRepository(databases.general(), dispatcher.fence());
     dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, CHECK_FENCE, snapshots::create);
     dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, CHECK_FENCE, snapshots::read);
@@ -29,6 +35,7 @@ public final class CatalogRecoveryHandlers {
     dispatcher.handle(CatalogJournalContract.BEGIN_REBUILD, IGNORE_FENCE, rebuild::begin);
     dispatcher.handle(CatalogJournalContract.LOAD_SNAPSHOT, IGNORE_FENCE, snapshots::load);
     dispatcher.handle(CatalogJournalContract.REPLAY_CHANGES, IGNORE_FENCE, rebuild::replay);
+    dispatcher.handle(CatalogJournalContract.RESTORE_TABLES, IGNORE_FENCE, rebuild::restoreTables);
     dispatcher.handle(
         CatalogJournalContract.FIND_UNKNOWN_WRITES, IGNORE_FENCE, rebuild::findUnknownWrites);
     dispatcher.handle(

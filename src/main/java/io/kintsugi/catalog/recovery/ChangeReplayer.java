@@ -7,6 +7,8 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.JournaledTables;
+import io.kintsugi.catalog.changelog.format.RowChanged;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -219,6 +221,7 @@ public final class ChangeReplayer {
           VersionAttributeUpdater.apply(
               tx, decode(change, VersionAttributeUpdater.AttributesSet.class));
       case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
+      case ROW_CHANGED -> JournaledTables.apply(tx, List.of(decode(change, RowChanged.class)));
       case UNKNOWN ->
           Future.failedFuture(
               CatalogErrors.conflict(

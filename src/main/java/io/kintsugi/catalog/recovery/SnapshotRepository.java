@@ -3,6 +3,7 @@ package io.kintsugi.catalog.recovery;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
@@ -42,7 +43,8 @@ public final class SnapshotRepository {
           "tree",
           "tree_write_intent",
           "tree_object",
-          "gc_stats");
+          "gc_stats",
+          CatalogJournalContract.JOURNALED_ROW_TABLE);
 
   private static final int MAX_PAGE_SIZE = 10_000;
 
@@ -202,7 +204,7 @@ public final class SnapshotRepository {
           return Database.run(
               tx,
               ("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM unnest($1::text[])"
-                      + " AS u(body), jsonb_populate_record(null::%s, u.body::jsonb)"
+                      + " AS u(row_json), jsonb_populate_record(null::%s, u.row_json::jsonb)"
                       + " ON CONFLICT DO NOTHING")
                   .formatted(table, columns, columns, table),
               (Object) rows.toArray(String[]::new));

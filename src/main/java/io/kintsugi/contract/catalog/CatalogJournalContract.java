@@ -19,6 +19,17 @@ public final class CatalogJournalContract {
   /// The epoch of a lease that nobody has taken yet.
   public static final long NO_EPOCH = 0;
 
+  /// The snapshot table that holds the rows of all journaled tables.
+  public static final String JOURNALED_ROW_TABLE = "journaled_row";
+
+  /// The journaled tables that a rebuild reports, with the names of their counts.
+  public static final Map<String, String> COUNTED_ROWS =
+      Map.of(
+          "access.app_user", "users",
+          "access.credential", "credentials",
+          "alert.rule", "alert_rules",
+          "alert.channel", "alert_channels");
+
   /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =
       new Topic<>("catalog.event.changes-available.v1", ChangesAvailable.class);
@@ -34,6 +45,15 @@ public final class CatalogJournalContract {
       new RpcMethod<>("catalog.call.read-changes.v1", ReadChanges.class, ChangePage.class);
   public static final RpcMethod<SetFence, FenceState> SET_FENCE =
       new RpcMethod<>("catalog.call.set-fence.v1", SetFence.class, FenceState.class).local();
+
+  /// Fails with UNAVAILABLE while the catalog is fenced.
+  public static final RpcMethod<CheckFence, EmptyResponse> CHECK_FENCE =
+      new RpcMethod<>("catalog.call.check-fence.v1", CheckFence.class, EmptyResponse.class);
+
+  /// Responds once every committed write to a journaled table is on the origins, or at once if
+  /// there is no shard origin. Fails with TIMEOUT if the journal cannot be written.
+  public static final RpcMethod<AwaitJournal, EmptyResponse> AWAIT_JOURNAL =
+      new RpcMethod<>("catalog.call.await-journal.v1", AwaitJournal.class, EmptyResponse.class);
 
   /// Copies all journaled tables in one transaction and returns the sequence number of that state.
   /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].
@@ -68,6 +88,12 @@ public final class CatalogJournalContract {
   public static final RpcMethod<ReplayChanges, ReplayResult> REPLAY_CHANGES =
       new RpcMethod<>(
           "catalog.call.replay-changes.v1", ReplayChanges.class, ReplayResult.class, 120_000);
+
+  /// Makes the journaled tables, such as those of users, equal to what has been replayed.
+  public static final RpcMethod<RestoreTables, EmptyResponse> RESTORE_TABLES =
+      new RpcMethod<>(
+          "catalog.call.restore-tables.v1", RestoreTables.class, EmptyResponse.class, 600_000);
+
   public static final RpcMethod<FindUnknownWrites, UnknownWrites> FIND_UNKNOWN_WRITES =
       new RpcMethod<>(
           "catalog.call.find-unknown-writes.v1", FindUnknownWrites.class, UnknownWrites.class);
@@ -97,6 +123,10 @@ public final class CatalogJournalContract {
   public record ChangesAvailable() {}
 
   public record GetJournalState() {}
+
+  public record CheckFence() {}
+
+  public record AwaitJournal() {}
 
   /// The state of the catalog's change log.
   ///
@@ -201,6 +231,8 @@ public final class CatalogJournalContract {
   }
 
   public record ReplayResult(long seq) {}
+
+  public record RestoreTables(long epoch) {}
 
   /// Finds the writes that are not in the catalog but may have been committed. Excludes rejected
   /// writes and those their session can no longer commit.

@@ -32,6 +32,7 @@ public enum ChangeKind {
   POLICY_SAVED("policy-saved"),
   BUCKET_DOCUMENT_SET("bucket-document-set"),
   VERSION_ATTRIBUTES_SET("version-attributes-set"),
+  ROW_CHANGED("row-changed"),
 
   /// A kind written by a newer version, which this version cannot replay.
   UNKNOWN("unknown");

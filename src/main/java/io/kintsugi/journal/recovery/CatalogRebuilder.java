@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.RestoreTables;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.OriginContract;
@@ -302,6 +303,8 @@ public final class CatalogRebuilder {
           enterReplaying(plan);
           return SequentialFutures.forEach(plan.replayPath(), this::replay);
         })
+        .compose(
+            _ -> env.bus().request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(epoch)))
         .compose(_ -> membershipStore.loadFromCatalog())
         .compose(membership -> discoverOrigins(membership).map(membership))
         .compose(membership -> {

@@ -11,9 +11,11 @@ import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
+import io.kintsugi.journal.JournalCipher;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.util.List;
+import java.util.function.Function;
 
 /// Reads an inventoried journal record from its origin, verifies its MAC again and decodes it.
 final class JournalRecordReader {
@@ -26,30 +28,45 @@ final class JournalRecordReader {
   }
 
   Future<List<Change>> readChanges(RecordLocation location) {
-    return read(location, Change.class);
+    return read(
+        location,
+        record ->
+            cipher(record)
+                .decryptChanges(JournalBodyCodec.decodeEntries(record.body(), Change.class)));
   }
 
   Future<List<SnapshotRow>> readRows(RecordLocation location) {
-    return read(location, SnapshotRow.class);
+    return read(
+        location,
+        record ->
+            cipher(record)
+                .decryptRows(
+                    record.firstSeq(),
+                    JournalBodyCodec.decodeEntries(record.body(), SnapshotRow.class)));
   }
 
-  private <T extends Record> Future<List<T>> read(RecordLocation location, Class<T> type) {
+  private JournalCipher cipher(JournalRecord record) {
+    return new JournalCipher(keys, JournalBodyCodec.decodeClusterId(record.body()));
+  }
+
+  private <T> Future<List<T>> read(
+      RecordLocation location, Function<JournalRecord, List<T>> decodeEntries) {
     return env.bus()
         .request(
             OriginJournalContract.READ_JOURNAL.at(location.originId()),
             new ReadJournal(location.file(), location.offset(), location.bytes()))
         .compose(response -> {
           var bytes = response.bytes().toByteArray();
-          return env.compute(() -> decode(location, bytes, type));
+          return env.compute(() -> decodeEntries.apply(verify(location, bytes)));
         });
   }
 
-  private <T extends Record> List<T> decode(RecordLocation location, byte[] bytes, Class<T> type) {
+  private JournalRecord verify(RecordLocation location, byte[] bytes) {
     if (JournalRecord.decode(bytes, 0, bytes.length, keys)
             instanceof JournalRecord.Decoded.Ok(var record, var length)
         && length == location.bytes()
         && isInventoried(record, location)) {
-      return JournalBodyCodec.decodeEntries(record.body(), type);
+      return record;
     }
     throw KintsugiException.of(
         FailureCode.CORRUPT,

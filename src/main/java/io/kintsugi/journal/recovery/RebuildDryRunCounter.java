@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.ChangeKind;
@@ -20,6 +21,10 @@ final class RebuildDryRunCounter {
   private final Set<String> uploads = new HashSet<>();
   private final Set<String> origins = new HashSet<>();
   private final Set<String> policies = new HashSet<>();
+
+  /// The keys of the rows of journaled tables, by the name of their count.
+  private final Map<String, Set<JsonObject>> rowKeys = new HashMap<>();
+
   private long changes;
 
   void addRows(List<SnapshotRow> rows) {
@@ -46,6 +51,8 @@ final class RebuildDryRunCounter {
       }
       case "origin" -> origins.add(json.getString("origin_id"));
       case "policy" -> policies.add(json.getString("name"));
+      case CatalogJournalContract.JOURNALED_ROW_TABLE ->
+          countRow(json.getString("table_name"), json.getJsonObject("key"), true);
       default -> {}
     }
   }
@@ -69,8 +76,26 @@ final class RebuildDryRunCounter {
         objects.add(objectHash(json));
       }
       case ORIGIN_SAVED -> origins.add(json.getString("originId"));
+      case ROW_CHANGED ->
+          countRow(
+              json.getString("table"),
+              new JsonObject(json.getString("keyJson")),
+              json.getString("rowJson") != null);
       case POLICY_SAVED -> policies.add(json.getString("name"));
       default -> {}
+    }
+  }
+
+  private void countRow(String table, JsonObject key, boolean exists) {
+    var name = CatalogJournalContract.COUNTED_ROWS.get(table);
+    if (name == null) {
+      return;
+    }
+    var keys = rowKeys.computeIfAbsent(name, _ -> new HashSet<>());
+    if (exists) {
+      keys.add(key);
+    } else {
+      keys.remove(key);
     }
   }
 
@@ -83,12 +108,16 @@ final class RebuildDryRunCounter {
   }
 
   Map<String, Long> counts() {
-    return Map.of(
-        "changes", changes,
-        "buckets", (long) buckets.size(),
-        "objects", (long) objects.size(),
-        "open_uploads", (long) uploads.size(),
-        "origins", (long) origins.size(),
-        "policies", (long) policies.size());
+    var counts =
+        new HashMap<>(
+            Map.of(
+                "changes", changes,
+                "buckets", (long) buckets.size(),
+                "objects", (long) objects.size(),
+                "open_uploads", (long) uploads.size(),
+                "origins", (long) origins.size(),
+                "policies", (long) policies.size()));
+    rowKeys.forEach((name, keys) -> counts.put(name, (long) keys.size()));
+    return counts;
   }
 }

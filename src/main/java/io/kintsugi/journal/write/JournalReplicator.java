@@ -17,7 +17,9 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
+import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
+import io.kintsugi.journal.JournalCipher;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -285,7 +287,8 @@ public final class JournalReplicator {
                 changes.getFirst().seq(),
                 changes.getLast().seq(),
                 changes.size(),
-                JournalBodyCodec.encodeChanges(cluster, changes))
+                JournalBodyCodec.encodeChanges(
+                    cluster, new JournalCipher(KeyRing.of(key), cluster).encryptChanges(changes)))
             .encode(key));
   }
 

@@ -14,7 +14,9 @@ import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
+import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
+import io.kintsugi.journal.JournalCipher;
 import io.kintsugi.journal.SnapshotTrailer;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -103,7 +105,9 @@ final class SnapshotWriter {
         seq,
         recordCount++,
         page.rows().size(),
-        JournalBodyCodec.encodeRows(clusterId, page.rows()));
+        JournalBodyCodec.encodeRows(
+            clusterId,
+            new JournalCipher(KeyRing.of(key), clusterId).encryptRows(seq, page.rows())));
   }
 
   private Future<?> append(JournalRecord record, boolean last) {

@@ -1,0 +1,15 @@
+package io.kintsugi.catalog.changelog.format;
+
+import org.jspecify.annotations.Nullable;
+
+/// A row of a journaled table was inserted, updated or deleted. Encrypted on the origins.
+///
+/// @param table the table's name, with its schema unless it belongs to the catalog
+/// @param keyJson an object with the columns of the primary key
+/// @param rowJson an object with all columns, or null if the row was deleted
+public record RowChanged(String table, String keyJson, @Nullable String rowJson) {
+  @Override
+  public String toString() {
+    return "RowChanged[" + table + "]";
+  }
+}
