@@ -69,7 +69,7 @@ final class ClusterKeyCheck {
       throw config.secrets().clusterKey() == null
           ? ClusterKeyException.missing(config.clusterKeyFile())
           : new ClusterKeyException(
-              "KINTSUGI_CLUSTER_KEY is not the key that the origins %s were written with. Restore that from a backup."
+              "The supplied cluster key is not the key that the origins %s were written with. Restore that from a backup."
                   .formatted(String.join(", ", unverified)));
     }
   }

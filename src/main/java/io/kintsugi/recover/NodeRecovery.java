@@ -24,12 +24,14 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.journal.PoolMembership;
 import io.kintsugi.recover.DiskSurvey.Disk;
 import io.kintsugi.rest.resource.CatalogResource;
+import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -122,6 +124,7 @@ final class NodeRecovery {
   private int recover(KintsugiNode node) throws InterruptedException {
     var bus = node.bus();
     requireVerifiedOrigin(bus);
+    requireRemoteIds(bus);
     var journal = awaitVerdict(bus);
     requireNoWriter();
     if (journal.state() == FenceCode.OTHER_CLUSTER) {
@@ -167,6 +170,20 @@ final class NodeRecovery {
                       "",
                       "no origin has data that the cluster key verifies.\n",
                       "Check the key, and the locations and credentials of the origins.")));
+    }
+  }
+
+  /// Only local disks are given the id in their marker, so the operator has to correct the others.
+  private void requireRemoteIds(MessageBus bus) {
+    var listings = listJournals(bus);
+    for (var origin : input.config().shardOrigins()) {
+      var files = listings.get(origin.id());
+      var markerId = files == null ? null : files.markerOriginId();
+      if (origin.kind() != OriginKind.LOCAL && markerId != null && !markerId.equals(origin.id())) {
+        throw refusal(
+            "origin %s in the configuration file is origin %s of this store. Change its id to that."
+                .formatted(origin.id(), markerId));
+      }
     }
   }
 
@@ -239,7 +256,7 @@ final class NodeRecovery {
       unreadable = bus.request(CatalogJournalContract.COUNT_UNREADABLE, request).await().versions();
       out.println(
           unreadable == 0
-              ? "Every object is readable without them, but has less redundancy."
+              ? "Every object is readable without them, but may have less redundancy."
               : "Objects that are unreadable until these origins return: " + unreadable);
     }
     out.println("Start the node with:");
@@ -278,20 +295,27 @@ final class NodeRecovery {
 
   /// Returns the incarnation of each origin whose marker is authentic, by the id in the marker.
   private static Map<String, String> readMarkers(MessageBus bus) {
-    var listings =
-        listOrigins(bus).keySet().stream()
-            .map(id ->
-                bus.request(OriginJournalContract.LIST_JOURNAL.at(id), new ListJournal())
-                    .otherwise(new JournalFiles(null, null, null, List.of(), null)))
-            .toList();
     var incarnations = new HashMap<String, String>();
-    for (var listing : listings) {
-      var files = listing.await();
+    for (var files : listJournals(bus).values()) {
       if (files.markerOriginId() != null && files.markerIncarnation() != null) {
         incarnations.put(files.markerOriginId(), files.markerIncarnation());
       }
     }
     return incarnations;
+  }
+
+  /// Returns the listings by origin id. That of an unreadable origin is empty.
+  private static Map<String, JournalFiles> listJournals(MessageBus bus) {
+    var pending = new HashMap<String, Future<JournalFiles>>();
+    for (var id : listOrigins(bus).keySet()) {
+      pending.put(
+          id,
+          bus.request(OriginJournalContract.LIST_JOURNAL.at(id), new ListJournal())
+              .otherwise(new JournalFiles(null, null, null, List.of(), null)));
+    }
+    var listings = new HashMap<String, JournalFiles>();
+    pending.forEach((id, listing) -> listings.put(id, listing.await()));
+    return listings;
   }
 
   private static Map<String, OriginState> listOrigins(MessageBus bus) {

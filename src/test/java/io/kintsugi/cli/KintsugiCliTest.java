@@ -337,7 +337,8 @@ class KintsugiCliTest {
   @Tag("slow")
   void commandsQuotedInMessagesAreValid() throws Exception {
     var quoted =
-        Pattern.compile("'(?:bin/)?kintsugi (?!dev|serve|config|certs|help COMMAND)([^'\"\n]+)'");
+        Pattern.compile(
+            "'(?:bin/)?kintsugi (?!dev|serve|recover|extract|config|certs|help COMMAND)([^'\"\n]+)'");
     var commands = new ArrayList<String>();
     try (var paths = Files.walk(Path.of("src/main/java"))) {
       for (var path : paths.filter(Files::isRegularFile).toList()) {

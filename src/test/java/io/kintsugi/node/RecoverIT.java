@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.driver.SshServer;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.recover.RecoverCommand;
@@ -96,7 +97,7 @@ class RecoverIT {
     assertThat(result.output())
         .contains(root.resolve("mount-c") + " is origin c", "Reading the journal")
         .containsPattern("Buckets +1\\b")
-        .containsPattern("Objects +2\\b")
+        .containsPattern("Objects +2\\s+Object versions +2\\b")
         .endsWith(String.join(" ", mounts("c", "a", "d", "b")));
     assertThat(hashDisks()).isEqualTo(before);
     try (var node = serve(data, mounts("d", "c", "b", "a"))) {
@@ -158,6 +159,59 @@ class RecoverIT {
 
     assertThat(recover(mounts("d", "c", "b", "a")).output()).containsPattern("Objects +2\\b");
     assertThat(hashDisks()).isEqualTo(before);
+  }
+
+  @Test
+  @Tag("long")
+  void recoversFromRemoteOriginsIntoExternalDatabase() throws Exception {
+    try (var ssh = SshServer.start(Files.createDirectory(root.resolve("ssh")))) {
+      var toml = new StringBuilder();
+      for (var id : DISKS) {
+        TestPostgres.copy(original.resolve(id), ssh.data().resolve(id));
+        toml.append(
+            """
+            [[origins]]
+            id = '%s'
+            kind = 'sftp'
+            host = '127.0.0.1'
+            port = %d
+            user = '%s'
+            path = '%s'
+            key_file = '%s'
+            known_hosts = '%s'
+            """
+                .formatted(
+                    id,
+                    ssh.port(),
+                    SshServer.USER,
+                    ssh.data().resolve(id),
+                    ssh.file("user"),
+                    ssh.file("known_hosts")));
+      }
+      var file =
+          Files.writeString(
+              root.resolve("k.toml"), toml.toString().replace("id = 'a'", "id = 'x'"));
+      var database = TestPostgres.freshCatalog();
+      var options = List.of("--config", file.toString(), "--postgres", database.revealUri());
+      var flags = new ArrayList<>(List.of("serve", "--data", data.toString()));
+      flags.addAll(options);
+      var wrongKey = new ArrayList<>(options);
+      wrongKey.add("--key-file=" + Files.writeString(root.resolve("wrong.key"), OTHER_KEY));
+
+      assertThat(
+              RunningNode.runExpectingFailure(root, flags.toArray(String[]::new)).lines().getLast())
+          .contains("kintsugi recover --key-file FILE")
+          .doesNotContain(database.revealUri());
+      assertThat(recover(wrongKey).output()).contains("is not the key that the origins");
+      assertThat(data.resolve("cluster.key")).doesNotExist();
+      assertThat(recover(withKey(options)).output())
+          .contains("origin x in the configuration file is origin a");
+      Files.writeString(file, toml);
+      var result = recover(withKey(options));
+
+      assertThat(result.exitCode()).as(result.output()).isZero();
+      assertThat(result.output()).containsPattern("Objects +2\\b").doesNotContain("Missing");
+    }
   }
 
   private String serveExpectingFailure(List<String> commandPrefix) throws Exception {

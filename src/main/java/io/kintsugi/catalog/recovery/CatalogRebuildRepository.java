@@ -132,8 +132,17 @@ public final class CatalogRebuildRepository {
       """
           .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
-  private static final List<String> COUNTED_TABLES =
-      List.of("bucket", "object", "version", "segment", "location", "part", "policy", "origin");
+  /// The rows behind each count. Tombstones and delete markers are not content.
+  private static final Map<String, String> COUNTED_TABLES =
+      Map.of(
+          "buckets", "bucket",
+          "objects", "object WHERE NOT marker",
+          "versions", "version WHERE deleted_seq IS NULL AND NOT marker",
+          "segments", "segment",
+          "locations", "location",
+          "parts", "part",
+          "policies", "policy",
+          "origins", "origin WHERE state <> 'removed'");
 
   private final Database db;
   private final CatalogFence fence;
@@ -279,11 +288,11 @@ public final class CatalogRebuildRepository {
   private Future<CatalogContents> countContents() {
     Map<String, Long> counts = new HashMap<>();
     Future<?> chain = Future.succeededFuture();
-    for (var table : COUNTED_TABLES) {
+    for (var table : COUNTED_TABLES.entrySet()) {
       chain =
           chain
-              .compose(_ -> db.query("SELECT count(*) FROM " + table))
-              .onSuccess(rows -> counts.put(plural(table), rows.iterator().next().getLong(0)));
+              .compose(_ -> db.query("SELECT count(*) FROM " + table.getValue()))
+              .onSuccess(rows -> counts.put(table.getKey(), rows.iterator().next().getLong(0)));
     }
     return chain
         .compose(_ -> db.query("SELECT count(*) FROM upload WHERE state = 'open'"))
@@ -292,9 +301,5 @@ public final class CatalogRebuildRepository {
         .onSuccess(counts::putAll)
         .compose(_ -> changeLog.getState(new GetJournalState()))
         .map(state -> new CatalogContents(state.seq(), counts));
-  }
-
-  private static String plural(String table) {
-    return table.equals("policy") ? "policies" : table + "s";
   }
 }
