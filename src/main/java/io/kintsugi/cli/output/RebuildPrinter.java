@@ -15,8 +15,12 @@ public final class RebuildPrinter {
           Map.entry("objects", "Objects"),
           Map.entry("versions", "Object versions"),
           Map.entry("open_uploads", "Unfinished uploads"),
+          Map.entry("users", "Users"),
+          Map.entry("credentials", "Keys and tokens"),
           Map.entry("origins", "Origins"),
           Map.entry("policies", "Policies"),
+          Map.entry("alert_rules", "Alert rules"),
+          Map.entry("alert_channels", "Alert channels"),
           Map.entry("changes", "Journaled changes"));
 
   private static final Map<String, PhaseText> PHASES =
