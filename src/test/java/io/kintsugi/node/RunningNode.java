@@ -249,7 +249,7 @@ public final class RunningNode implements AutoCloseable {
     readyFuture.completeExceptionally(new IOException("The node exited before it was ready"));
   }
 
-  private void awaitReady() {
+  void awaitReady() {
     try {
       var urls = ready.get(START_SECONDS, TimeUnit.SECONDS);
       httpUrl = urls[0];

@@ -3,17 +3,22 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.driver.FaultyTcpProxy;
+import io.kintsugi.driver.FaultyTcpProxy.FaultMode;
 import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.TestPostgres;
+import io.vertx.core.Vertx;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests SIGTERM while startup is waiting for the database.
+/// Tests a startup that waits for the database, and SIGTERM during it.
 class StopWhileStartingIT {
 
   @Test
@@ -43,14 +48,48 @@ class StopWhileStartingIT {
   @Timeout(120)
   void waitsForAnExternalDatabaseUntilSigterm(@TempDir Path data) throws Exception {
     try (var node = RunningNode.beginStart(data, "postgres://user:secret@127.0.0.1:1/db")) {
-      await()
-          .forever()
-          .until(() -> !node.isAlive() || node.logTail().contains("Waiting for the database"));
-      assertThat(node.isAlive()).as(node.logTail()).isTrue();
+      awaitDatabaseWarning(node);
       node.terminate();
       assertThat(node.exitCode()).isEqualTo(143);
       assertThat(node.logTail()).contains("refused").doesNotContain("secret");
     }
+  }
+
+  @Test
+  @Timeout(180)
+  void startsOverStaleFilesOnceTheDatabaseIsUp(@TempDir Path data) throws Exception {
+    for (var name :
+        List.of("postgres.uri", "origin-owner", "initial-credentials.json", "cluster.key.draft")) {
+      Files.createFile(data.resolve(name));
+    }
+    Files.writeString(data.resolve("node.lock"), "process 1\n");
+    var database = TestPostgres.freshCatalog();
+    var vertx = Vertx.vertx();
+    try {
+      var link = new FaultyTcpProxy(vertx, database.port());
+      link.setMode(FaultMode.RESET);
+      var address =
+          new PgConnectionConfig(
+              "127.0.0.1",
+              link.endpoint().getPort(),
+              database.database(),
+              database.user(),
+              database.password());
+      try (var node = RunningNode.beginStart(data, address.revealUri())) {
+        awaitDatabaseWarning(node);
+        link.setMode(FaultMode.NONE);
+        node.awaitReady();
+      }
+    } finally {
+      vertx.close().await();
+    }
+  }
+
+  private static void awaitDatabaseWarning(RunningNode node) {
+    await()
+        .forever()
+        .until(() -> !node.isAlive() || node.logTail().contains("Waiting for the database"));
+    assertThat(node.isAlive()).as(node.logTail()).isTrue();
   }
 
   private static boolean hasLockWaiter(Statement sql) throws SQLException {
