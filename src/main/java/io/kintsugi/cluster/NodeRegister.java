@@ -37,6 +37,8 @@ final class NodeRegister implements AutoCloseable {
            AND (n.address IS NULL OR (n.location = new.location AND (new.address IS NULL
                 OR substring(n.address, '^.*:') = substring(new.address, '^.*:'))))
         RETURNING n.name
+      ), recorded AS (
+        UPDATE journaled_node SET removed = true WHERE name IN (SELECT name FROM renamed)
       ), freed AS (
         UPDATE lease SET lease_until = '-infinity', holder = ''
          WHERE split_part(holder, '/', 1) IN (SELECT name FROM new UNION SELECT name FROM renamed)

@@ -74,7 +74,15 @@ public final class JournalContract {
 
   public record RepairJournal() {}
 
-  public record SyncJournal() {}
+  /// Options of a sync.
+  ///
+  /// @param oneNodeSuffices accept copies that are all on one node of a large cluster. Only for
+  ///   removals, with which an operator returns the last node to service
+  public record SyncJournal(boolean oneNodeSuffices) {
+    public SyncJournal() {
+      this(false);
+    }
+  }
 
   /// Sequence number of the last change that is durable on enough origins.
   public record JournalSynced(long seq) {}

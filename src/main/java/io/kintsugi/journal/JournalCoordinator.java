@@ -52,6 +52,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -452,6 +453,13 @@ final class JournalCoordinator {
     }
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .onSuccess(list ->
+            // An origin that was removed will never respond.
+            uncheckedOrigins =
+                list.origins().stream()
+                    .map(OriginState::id)
+                    .filter(uncheckedOrigins::contains)
+                    .collect(Collectors.toSet()))
         .compose(list ->
             list.origins().stream().anyMatch(this::isLateOriginAvailable)
                 ? new JournalInventoryLoader(env, keys, false)
@@ -567,7 +575,8 @@ final class JournalCoordinator {
   }
 
   Future<JournalSynced> sync(SyncJournal request) {
-    return replicator.sync().map(JournalSynced::new);
+    return (request.oneNodeSuffices() ? replicator.sync() : replicator.syncAcrossNodes())
+        .map(JournalSynced::new);
   }
 
   void stop() {

@@ -6,6 +6,7 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.KeyRing;
+import java.util.HashMap;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -26,13 +27,30 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
   /// One origin of the pool.
   ///
   /// @param definition without credentials; null if only the configuration file defines the origin
+  /// @param node the node of a local disk. It is set only as a promise that no change is
+  ///   acknowledged while all its copies are on one node
   public record Member(
       String id,
       String incarnation,
       String location,
       String domain,
       boolean draining,
-      @Nullable DefinitionRow definition) {}
+      @Nullable DefinitionRow definition,
+      @Nullable String node) {
+    Member withNode(@Nullable String newNode) {
+      return new Member(id, incarnation, location, domain, draining, definition, newNode);
+    }
+  }
+
+  /// Takes the nodes from a membership that the origins store. Only that shows what was promised.
+  public PoolMembership withNodesOf(@Nullable PoolMembership stored) {
+    var nodes = new HashMap<String, @Nullable String>();
+    if (stored != null) {
+      stored.members().forEach(member -> nodes.put(member.id(), member.node()));
+    }
+    var placed = members.stream().map(member -> member.withNode(nodes.get(member.id()))).toList();
+    return new PoolMembership(seq, copies, placed, removed);
+  }
 
   public PoolMembership withSeq(long newSeq) {
     return new PoolMembership(newSeq, copies, members, removed);
@@ -43,7 +61,12 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
   public List<Member> possiblyNewerMembers(Predicate<Member> wasRead) {
     var unread =
         members.stream().filter(member -> !member.draining() && !wasRead.test(member)).toList();
-    return unread.stream().map(Member::domain).distinct().count() < copies ? List.of() : unread;
+    boolean onOneNode =
+        unread.stream().allMatch(member -> member.node() != null)
+            && unread.stream().map(Member::node).distinct().count() == 1;
+    return onOneNode || unread.stream().map(Member::domain).distinct().count() < copies
+        ? List.of()
+        : unread;
   }
 
   public byte[] encode(String clusterId, ClusterKey key) {

@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -70,6 +71,10 @@ public final class PoolMembershipStore {
       List<OriginState> origins) {
     var domains = new HashMap<String, String>();
     origins.forEach(origin -> domains.put(origin.id(), origin.domain()));
+    var nodes = new HashMap<String, @Nullable String>();
+    if (JournalPlacementPolicy.requiresTwoNodes(origins)) {
+      origins.forEach(origin -> nodes.put(origin.id(), origin.attachedNode()));
+    }
     var definitions = new HashMap<String, DefinitionRow>();
     for (var stored : storedDefinitions) {
       var definition = stored.definition();
@@ -91,7 +96,8 @@ public final class PoolMembershipStore {
                 row.path(),
                 domains.getOrDefault(id, id),
                 draining,
-                definitions.get(id)));
+                definitions.get(id),
+                nodes.get(id)));
       }
     }
     var activeDomains =

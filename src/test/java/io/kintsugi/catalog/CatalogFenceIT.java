@@ -49,7 +49,6 @@ class CatalogFenceIT {
           "CORRECT_TIMES",
           "CHECK_CLOCK",
           "LIST_NODE_ROWS",
-          "DROP_NODE",
           // Origins must start before their journals can be read.
           "GET_CLUSTER",
           "LIST_ORIGIN_ROWS",

@@ -1112,6 +1112,87 @@ class JournalVerticleTest {
     assertThat(view().reason()).contains(CLUSTER, NEW_CLUSTER);
   }
 
+  /// Gives each node every n-th disk.
+  private void startNodes(int count) {
+    IntStream.range(0, DISKS)
+        .forEach(i -> disks.nodes.put("disk-" + (i + 1), "n" + (i % count + 1)));
+    startPool(3);
+  }
+
+  private List<String> disksOf(String... nodes) {
+    return allDisks().stream().filter(id -> List.of(nodes).contains(disks.nodes.get(id))).toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  @DisplayName("G1: the loss of one of three nodes needs no --accept-gap")
+  void rebuildIsCompleteWithoutOneOfThreeNodes(boolean stillListed) {
+    startNodes(3);
+    loseCatalog();
+    disks.down.addAll(disksOf("n1"));
+    disks.removed.addAll(stillListed ? List.of() : disksOf("n1"));
+    start();
+    assertRebuilds(3);
+  }
+
+  @Test
+  void rebuildIsUnprovenWithoutOneOfTwoNodes() {
+    startNodes(2);
+    disks.down.addAll(disksOf("n2"));
+    catalog.commitChanges(1);
+    assertThat(sync()).isEqualTo(4);
+    loseCatalog();
+    disks.down.clear();
+    disks.down.addAll(disksOf("n1"));
+    start();
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).contains("--accept-gap");
+  }
+
+  @Test
+  void rebuildIsUnprovenWithoutDisksOfTwoNodes() {
+    startNodes(3);
+    loseCatalog();
+    disks.down.addAll(disksOf("n1"));
+    disks.down.add(disksOf("n2").getFirst());
+    start();
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).contains("--accept-gap");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  @DisplayName("G1: one of three nodes acknowledges no change on its own")
+  void changeIsAcknowledgedOnlyWithCopiesOnTwoNodes(boolean restarted) {
+    maintenanceMillis = 3_600_000;
+    startNodes(3);
+    disks.down.addAll(disksOf("n2", "n3"));
+    catalog.commitChanges(1);
+    assertThat(catchThrowable(this::sync)).hasMessageContaining("two nodes");
+    assertThat(bus.request(JournalContract.SYNC, new SyncJournal(true)).await().seq()).isEqualTo(4);
+    if (restarted) {
+      restart();
+      assertThat(catchThrowable(this::sync)).hasMessageContaining("two nodes");
+    }
+
+    disks.down.removeAll(disksOf("n2"));
+    assertThat(sync()).isEqualTo(4);
+    loseCatalog();
+    disks.down.clear();
+    disks.down.addAll(disksOf("n1"));
+    start();
+    assertRebuilds(4);
+  }
+
+  @Test
+  void removedOriginsAreNoLongerAwaited() {
+    startPool(3);
+    stop();
+    disks.down.addAll(disks.withJournal());
+    start();
+    assertThat(errorMessage()).contains("until these origins respond");
+    disks.removed.addAll(disks.down);
+    awaitCondition(() -> !String.valueOf(errorMessage()).contains("until these origins respond"));
+  }
+
   private static FakeCatalogChangeLog startCatalog(InMemoryCatalog fake, MessageBus bus) {
     fake.changeLog.reset(CLUSTER);
     fake.register(bus);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -151,9 +152,21 @@ class ClusterOperationsIT {
   }
 
   @Test
-  void lostDatabaseFencesEveryNodeUntilItIsRebuilt() throws Exception {
+  void databaseAndOneNodeAreLostAndTheRestIsRebuilt() throws Exception {
     try (var cluster = new RunningCluster(root)) {
       cluster.start(4, "n1", "n2", "n3").awaitOriginsUp(12);
+      for (var name : List.of("n2", "n3")) {
+        var disk =
+            JsonObject.of(
+                "id",
+                "added-" + name,
+                "origin_type",
+                "local",
+                "path",
+                root.resolve("added-" + name).toString());
+        cluster.node(name).rest().post("/api/v1/origins", disk.encode());
+      }
+      cluster.awaitOriginsUp(14);
       try (var store = new NodeS3Client(cluster.node("n1").s3Url())) {
         store.createBucket("data");
         store.put("data", "large", LARGE);
@@ -162,11 +175,14 @@ class ClusterOperationsIT {
       }
     }
     try (var cluster = new RunningCluster(root)) {
-      cluster.start(4, "n1", "n2", "n3");
+      cluster.start(4, "n2", "n3");
       for (var node : cluster.nodesExcept()) {
         try (var store = new NodeS3Client(node.s3Url())) {
           assertThatThrownBy(() -> store.createBucket("new")).hasMessageContaining("is fenced");
         }
+        assertThat(node.rest().expectError("GET", "/readyz", 503)).contains("fenced (lost)");
+        assertThat(node.rest().expectError("POST", "/api/v1/cluster/found", "{}", 409))
+            .contains("rebuild-catalog");
       }
       var rest = cluster.nodesExcept(cluster.leaseHolder("journal")).getFirst().rest();
       rest.post("/admin/catalog/rebuild", "{}");
@@ -176,7 +192,13 @@ class ClusterOperationsIT {
             var catalog = rest.get("/admin/catalog");
             assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("ready");
           });
-      cluster.awaitOriginsUp(12);
+      awaitDown(rest, "n1");
+      await("disks of the lost node")
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () -> assertThat(rest.get("/api/v1/nodes").at("/nodes/0/origins")).hasSize(4));
+      assertThat(rest.delete("/api/v1/nodes/n1?force=true").path("origins")).hasSize(4);
+      cluster.awaitOriginsUp(10);
       for (var node : cluster.nodesExcept()) {
         try (var store = new NodeS3Client(node.s3Url())) {
           assertThat(store.get("data", "large")).isEqualTo(LARGE);

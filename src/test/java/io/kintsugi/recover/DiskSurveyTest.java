@@ -15,7 +15,7 @@ class DiskSurveyTest {
   private static final String NEW = "1".repeat(16);
 
   private static PoolMembership pool(long seq, String incarnationOfA, String... removed) {
-    var member = new PoolMembership.Member("a", incarnationOfA, "/mnt/a", "a", false, null);
+    var member = new PoolMembership.Member("a", incarnationOfA, "/mnt/a", "a", false, null, null);
     return new PoolMembership(seq, 2, List.of(member), List.of(removed));
   }
 

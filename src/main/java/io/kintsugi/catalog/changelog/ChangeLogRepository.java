@@ -197,15 +197,16 @@ public final class ChangeLogRepository {
   /// Returns `response` once all committed changes are journaled on enough origins, or fails with
   /// TIMEOUT.
   public <A> Future<A> awaitJournal(A response) {
+    return awaitJournal(response, new SyncJournal());
+  }
+
+  public <A> Future<A> awaitJournal(A response, SyncJournal sync) {
     if (!journalEnabled) {
       return Future.succeededFuture(response);
     }
     long retryMillis = env.bus().isClustered() ? TAKEOVER_MILLIS : 0;
     return RetryPolicy.runWithDeadline(
-            env,
-            retryMillis,
-            () -> true,
-            () -> env.bus().request(JournalContract.SYNC, new SyncJournal()))
+            env, retryMillis, () -> true, () -> env.bus().request(JournalContract.SYNC, sync))
         .map(_ -> {
           CrashPoint.JOURNAL_SYNCED.hit();
           return response;

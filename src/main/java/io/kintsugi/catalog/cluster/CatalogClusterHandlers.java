@@ -1,6 +1,8 @@
 package io.kintsugi.catalog.cluster;
 
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_NODE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
@@ -26,7 +28,9 @@ public final class CatalogClusterHandlers {
     var nodes = new NodeRepository(databases.leases());
     dispatcher.handle(CatalogNodeContract.RENEW_NODE, IGNORE_FENCE, nodes::renew);
     dispatcher.handle(CatalogNodeContract.LIST_NODE_ROWS, IGNORE_FENCE, nodes::list);
-    dispatcher.handle(CatalogNodeContract.DROP_NODE, IGNORE_FENCE, nodes::drop);
+    var journaledNodes = new NodeRepository(databases.general());
+    dispatcher.handle(CatalogNodeContract.RECORD_NODES, JOURNAL_ASYNC, journaledNodes::record);
+    dispatcher.handle(CatalogNodeContract.DROP_NODE, JOURNAL_SYNC_ONE_NODE, journaledNodes::drop);
     dispatcher.handle(
         CatalogLeaseContract.CHECK_LEASE_EPOCH,
         IGNORE_FENCE,

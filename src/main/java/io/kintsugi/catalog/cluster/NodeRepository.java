@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogNodeContract.DropNode;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RenewNode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
@@ -32,8 +33,58 @@ public final class NodeRepository {
           + " AND l.lease_until > clock_timestamp() ORDER BY l.name) FROM node n ORDER BY name";
 
   private static final String DROP =
-      "WITH dropped AS (DELETE FROM node WHERE name = $1 AND NOT %s) SELECT FROM node WHERE name = $1 AND %s"
-          .formatted(IS_LIVE, IS_LIVE);
+      """
+      WITH dropped AS (
+        DELETE FROM node WHERE name = $1 AND NOT %1$s RETURNING name
+      ), recorded AS (
+        UPDATE journaled_node SET removed = true WHERE name IN (SELECT name FROM dropped)
+      )
+      SELECT FROM node WHERE name = $1 AND %1$s
+      """
+          .formatted(IS_LIVE);
+
+  /// Registers the journaled nodes that a rebuilt database lacks as stopped, with their disks, and
+  /// deletes the removed ones that an older dump still has. Running nodes keep what they claimed.
+  private static final String RESTORE =
+      """
+      WITH restored AS (
+        INSERT INTO node (name, generation, location, address, version, key_id, ca_fingerprint,
+                          started, last_seen, running)
+        SELECT name, 0, location, address, version, key_id, ca_fingerprint, started, started, false
+          FROM journaled_node j
+         WHERE NOT removed AND NOT EXISTS (SELECT FROM node n WHERE n.name = j.name)
+        ON CONFLICT DO NOTHING RETURNING name
+      ), disks AS (
+        INSERT INTO origin_owner (origin_id, node, shared, report, expires_at)
+        SELECT disk -> 'definition' ->> 'id', name, false, disk::text, now()
+          FROM restored JOIN journaled_node USING (name), jsonb_array_elements(disks) disk
+        ON CONFLICT DO NOTHING
+      )
+      DELETE FROM node WHERE NOT %s AND name IN (SELECT name FROM journaled_node WHERE removed)
+      """
+          .formatted(IS_LIVE);
+
+  /// A stopped node cannot have changed, and may be in the middle of its removal.
+  private static final String RECORD =
+      """
+      INSERT INTO journaled_node AS j
+      SELECT name, location, address, version, key_id, ca_fingerprint, started,
+             (SELECT coalesce(jsonb_agg(
+                       report::jsonb - 'state' - 'startFailure' || '{"stopping": false}'
+                       ORDER BY origin_id), '[]')
+                FROM origin_owner JOIN origin USING (origin_id)
+               WHERE node = n.name AND NOT shared AND state <> 'removed'),
+             false
+        FROM node n
+       WHERE address IS NOT NULL
+         AND (%s OR NOT EXISTS (SELECT FROM journaled_node x WHERE x.name = n.name))
+      ON CONFLICT (name) DO UPDATE
+         SET (location, address, version, key_id, ca_fingerprint, started, disks, removed)
+           = (excluded.location, excluded.address, excluded.version, excluded.key_id,
+              excluded.ca_fingerprint, excluded.started, excluded.disks, false)
+       WHERE j IS DISTINCT FROM excluded
+      """
+          .formatted(IS_LIVE);
 
   private final Database db;
 
@@ -68,6 +119,10 @@ public final class NodeRepository {
                             row.getOffsetDateTime(4).toInstant(),
                             row.getBoolean(5),
                             List.of(row.getArrayOfStrings(6))))));
+  }
+
+  public Future<EmptyResponse> record(RecordNodes request) {
+    return db.query(RESTORE).compose(_ -> db.query(RECORD)).map(new EmptyResponse());
   }
 
   public Future<EmptyResponse> drop(DropNode request) {

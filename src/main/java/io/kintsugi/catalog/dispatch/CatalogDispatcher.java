@@ -2,6 +2,7 @@ package io.kintsugi.catalog.dispatch;
 
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -26,6 +27,9 @@ public record CatalogDispatcher(
                 case IGNORE_FENCE, CHECK_FENCE -> response;
                 case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);
                 case JOURNAL_SYNC -> response.compose(changeLog::awaitJournal);
+                case JOURNAL_SYNC_ONE_NODE ->
+                    response.compose(
+                        result -> changeLog.awaitJournal(result, new SyncJournal(true)));
               };
             });
   }

@@ -12,5 +12,7 @@ public enum FenceMode {
   JOURNAL_ASYNC,
   /// Checks the fence and responds only once the journal is up to date. For changes that leave no
   /// other trace on the origins.
-  JOURNAL_SYNC
+  JOURNAL_SYNC,
+  /// Like [#JOURNAL_SYNC], but does not need a second node. For removing what is lost for good.
+  JOURNAL_SYNC_ONE_NODE
 }

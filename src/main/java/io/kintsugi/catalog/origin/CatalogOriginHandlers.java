@@ -4,6 +4,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_NODE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
@@ -49,7 +50,8 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(CatalogRegistryContract.SAVE_DEFINITION, JOURNAL_ASYNC, definitions::save);
     dispatcher.handle(
         CatalogRegistryContract.SAVE_DEFINITIONS, JOURNAL_ASYNC, definitions::saveAll);
-    dispatcher.handle(CatalogRegistryContract.DROP_ORIGIN, JOURNAL_SYNC, definitions::drop);
+    dispatcher.handle(
+        CatalogRegistryContract.DROP_ORIGIN, JOURNAL_SYNC_ONE_NODE, definitions::drop);
     var healthOverrides = new HealthOverrideRepository(databases.general());
     dispatcher.handle(
         CatalogRegistryContract.GET_HEALTH_OVERRIDE, IGNORE_FENCE, healthOverrides::get);

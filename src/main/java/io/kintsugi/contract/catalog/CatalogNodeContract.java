@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for the register of nodes. They are idempotent and work while the catalog is
-/// fenced.
+/// Catalog RPCs for the register of nodes. They are idempotent. Renewing and listing work while the
+/// catalog is fenced.
 public final class CatalogNodeContract {
   /// A node that has not renewed its registration for this long is no longer live.
   public static final int NODE_EXPIRY_SECONDS = 10;
@@ -18,7 +18,14 @@ public final class CatalogNodeContract {
   public static final RpcMethod<ListNodeRows, NodeRows> LIST_NODE_ROWS =
       new RpcMethod<>("catalog.call.list-node-rows.v1", ListNodeRows.class, NodeRows.class);
   public static final RpcMethod<DropNode, EmptyResponse> DROP_NODE =
-      new RpcMethod<>("catalog.call.drop-node.v1", DropNode.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.drop-node.v1", DropNode.class, EmptyResponse.class, 30_000);
+
+  /// Journals the nodes of a cluster and their disks, and lists again those that a rebuilt database
+  /// knows only from the journal.
+  public static final RpcMethod<RecordNodes, EmptyResponse> RECORD_NODES =
+      new RpcMethod<>("catalog.call.record-nodes.v1", RecordNodes.class, EmptyResponse.class);
+
+  public record RecordNodes() {}
 
   /// Renews a registration. Fails with CONFLICT if the node was removed or a later process has
   /// registered under its name.

@@ -24,6 +24,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -58,6 +59,8 @@ public final class CatalogRebuilder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogRebuilder.class);
 
   private static final int REPLAY_BATCH_SIZE = 500;
+
+  private static final long PEER_DISK_WAIT_MILLIS = 5_000;
 
   private final RuntimeEnvironment env;
   private final long epoch;
@@ -198,10 +201,55 @@ public final class CatalogRebuilder {
             .filter(Objects::nonNull)
             .toList();
     return attached.addAll(definitions)
-        ? env.bus()
-            .request(OriginRegistryContract.ATTACH_ORIGINS, new AttachOrigins(definitions))
+        ? attachOnPeers(definitions)
+            .compose(_ ->
+                env.bus()
+                    .request(OriginRegistryContract.ATTACH_ORIGINS, new AttachOrigins(definitions)))
+            .compose(_ -> awaitPeerDisks(definitions))
             .compose(_ -> loadInventory())
         : Future.succeededFuture();
+  }
+
+  /// Lets every other node look for the disks. The one that finds a disk's marker claims it.
+  private Future<?> attachOnPeers(List<DefinitionRow> definitions) {
+    var disks = definitions.stream().filter(row -> !row.definition().kind().isShared()).toList();
+    return Future.join(
+            env.bus().reachablePeers().stream()
+                .map(peer ->
+                    env.bus()
+                        .request(
+                            OriginRegistryContract.ATTACH_ORIGINS.onNode(peer),
+                            new AttachOrigins(disks))
+                        .onFailure(
+                            cause -> LOG.warn("Node did not look for disks node={}", peer, cause)))
+                .toList())
+        .otherwiseEmpty();
+  }
+
+  /// A disk that another node has just opened can be called only after that node's next heartbeat.
+  private Future<?> awaitPeerDisks(List<DefinitionRow> definitions) {
+    var ids = definitions.stream().map(row -> row.definition().id()).toList();
+    var peers = env.bus().reachablePeers();
+    return RetryPolicy.runWithDeadline(
+            env,
+            PEER_DISK_WAIT_MILLIS,
+            () -> true,
+            () ->
+                env.bus()
+                    .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+                    .compose(list ->
+                        Future.all(
+                            list.origins().stream()
+                                .filter(origin -> ids.contains(origin.id()))
+                                .filter(origin ->
+                                    origin.node() != null && peers.contains(origin.node()))
+                                .map(origin ->
+                                    env.bus()
+                                        .request(
+                                            OriginContract.CHECK_ORIGIN,
+                                            new CheckOrigin(origin.id())))
+                                .toList())))
+        .otherwiseEmpty();
   }
 
   private JournalInventory inventory() {
@@ -311,8 +359,9 @@ public final class CatalogRebuilder {
           if (inventory().lastSeq(clusterId) > plan.lastSeq()) {
             return choosePlan().compose(next -> restore(next, false));
           }
-          requireLatest(membership, seq);
-          inventory().newestMembership(clusterId).ifPresent(stored -> requireLatest(stored, seq));
+          var newest = inventory().newestMembership(clusterId);
+          requireLatest(membership.withNodesOf(newest.orElse(null)), seq);
+          newest.ifPresent(stored -> requireLatest(stored, seq));
           return Future.succeededFuture(membership);
         });
   }

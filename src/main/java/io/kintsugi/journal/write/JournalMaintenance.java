@@ -5,6 +5,8 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -109,8 +111,12 @@ public final class JournalMaintenance {
 
   /// Syncs first, because a rebuild requires the journal to reach the membership's sequence number.
   private Future<Void> updateMembership() {
-    return membershipStore
-        .loadFromCatalog()
+    Future<?> nodesRecorded =
+        env.bus().isClustered()
+            ? env.bus().request(CatalogNodeContract.RECORD_NODES, new RecordNodes())
+            : Future.succeededFuture();
+    return nodesRecorded
+        .compose(_ -> membershipStore.loadFromCatalog())
         .compose(membership -> replicator.sync().map(membership::withSeq))
         .compose(membership -> membershipStore.publish(membership, error -> originError = error));
   }

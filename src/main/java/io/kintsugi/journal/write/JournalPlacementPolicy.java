@@ -21,7 +21,27 @@ public final class JournalPlacementPolicy {
   /// S3 cannot append, so every journal record would need its own object.
   private static final OriginKind NON_APPENDABLE_KIND = OriginKind.S3;
 
+  /// A cluster of two nodes keeps working with one.
+  private static final int MIN_NODES_FOR_SPREAD = 3;
+
   private JournalPlacementPolicy() {}
+
+  /// Returns whether a change may be acknowledged only once it has a copy outside any one node.
+  /// Nodes that are down or draining count, because they cannot be told that the rule has ended.
+  public static boolean requiresTwoNodes(List<OriginState> origins) {
+    var active =
+        origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
+    return PoolTopology.countNodes(origins) >= MIN_NODES_FOR_SPREAD
+        && PoolTopology.countNodes(active) > 1;
+  }
+
+  /// Returns whether copies on these origins satisfy [#requiresTwoNodes].
+  static boolean isSpread(Collection<String> holders, List<OriginState> origins) {
+    var holding = origins.stream().filter(origin -> holders.contains(origin.id())).toList();
+    return !requiresTwoNodes(origins)
+        || PoolTopology.countNodes(holding) > 1
+        || holding.stream().anyMatch(origin -> origin.attachedNode() == null);
+  }
 
   /// Returns one more than the highest bucket parity and at least two, limited by the number of
   /// failure domains. Draining origins do not count.

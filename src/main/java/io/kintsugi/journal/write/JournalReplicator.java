@@ -1,5 +1,6 @@
 package io.kintsugi.journal.write;
 
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
@@ -61,6 +62,14 @@ public final class JournalReplicator {
   private int maxParity;
   private int targetCopies = 1;
   private long durableSeq;
+
+  /// The last change whose copies are known to be spread over nodes. If earlier ones are not, their
+  /// loss leaves a gap that a rebuild notices.
+  private long spreadSeq;
+
+  /// Whether the next round also writes the change `durableSeq` again.
+  private boolean repeatLastChange;
+
   private long recopiedSeq;
   private long recopyTargetSeq;
   private long writtenBytes;
@@ -81,6 +90,7 @@ public final class JournalReplicator {
   public Future<Long> start(String clusterId, long from, int parity, int copies) {
     cluster = clusterId;
     durableSeq = from;
+    spreadSeq = 0;
     recopyTargetSeq = 0;
     maxParity = parity;
     targetCopies = copies;
@@ -185,6 +195,39 @@ public final class JournalReplicator {
     return promise.future();
   }
 
+  /// Like [#sync], but fails if the loss of one node could take the changes with it unnoticed. See
+  /// [JournalPlacementPolicy#requiresTwoNodes].
+  public Future<Long> syncAcrossNodes() {
+    return sync().compose(seq -> spreadSeq >= seq ? Future.succeededFuture(seq) : spread(seq));
+  }
+
+  private Future<Long> spread(long seq) {
+    var tooFewNodes =
+        KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "Cannot write the journal to two nodes. Start another node, or remove those that are"
+                + " lost.");
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> {
+          if (!JournalPlacementPolicy.requiresTwoNodes(list.origins())) {
+            return Future.succeededFuture(seq);
+          }
+          var usable = list.origins().stream().filter(JournalPlacementPolicy::isUsable).toList();
+          if (PoolTopology.countNodes(usable) < 2) {
+            throw tooFewNodes;
+          }
+          // The only other usable node may be one that failed recently.
+          penalizedUntil.clear();
+          repeatLastChange = true;
+          return sync()
+              .compose(_ ->
+                  spreadSeq >= seq
+                      ? Future.succeededFuture(seq)
+                      : Future.failedFuture(tooFewNodes));
+        });
+  }
+
   void startRoundIfIdle() {
     if (busy || !open || (nextRoundWaiters.isEmpty() && !isRecopying())) {
       return;
@@ -253,15 +296,21 @@ public final class JournalReplicator {
   }
 
   private Future<Void> runRound() {
-    return readChanges(durableSeq)
-        .compose(changes ->
-            changes.changes().isEmpty()
-                ? Future.succeededFuture()
-                : writeChanges(changes.changes(), Set.of())
-                    .compose(last -> {
-                      durableSeq = last;
-                      return changes.more() ? runRound() : Future.succeededFuture();
-                    }));
+    boolean repeating = repeatLastChange && spreadSeq < durableSeq;
+    repeatLastChange = false;
+    return readChanges(repeating ? durableSeq - 1 : durableSeq)
+        .compose(changes -> {
+          if (changes.changes().isEmpty()) {
+            // A change that has left the change log is in a replicated snapshot.
+            spreadSeq = repeating ? durableSeq : spreadSeq;
+            return Future.succeededFuture();
+          }
+          return writeChanges(changes.changes(), Set.of())
+              .compose(last -> {
+                durableSeq = last;
+                return changes.more() ? runRound() : Future.succeededFuture();
+              });
+        });
   }
 
   private Future<ChangePage> readChanges(long after) {
@@ -276,7 +325,11 @@ public final class JournalReplicator {
     return refreshParity(changes)
         .compose(_ -> env.compute(() -> encodeRecord(changes)))
         .compose(record -> replicate(record, skipped))
-        .map(_ -> changes.getLast().seq());
+        .map(spread -> {
+          long last = changes.getLast().seq();
+          spreadSeq = spread ? Math.max(spreadSeq, last) : spreadSeq;
+          return last;
+        });
   }
 
   private InlineBytes encodeRecord(List<Change> changes) {
@@ -303,16 +356,22 @@ public final class JournalReplicator {
         : Future.succeededFuture();
   }
 
-  private Future<?> replicate(InlineBytes record, Set<String> skipped) {
+  /// Returns whether the copies are spread over nodes.
+  private Future<Boolean> replicate(InlineBytes record, Set<String> skipped) {
     CrashPoint.JOURNAL_PENDING.hit();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {
           updateTargetCopies(list.origins());
           dropUnusableAppenders(list.origins());
-          return replicate(
+          var write =
               new ReplicatedWrite(
-                  record, list.origins(), skipped, new HashSet<>(), new HashSet<>()));
+                  record, list.origins(), skipped, new HashSet<>(), new HashSet<>());
+          return replicate(write)
+              .map(_ ->
+                  JournalPlacementPolicy.isSpread(
+                      write.succeeded().stream().map(JournalAppender::originId).toList(),
+                      list.origins()));
         });
   }
 
