@@ -92,6 +92,12 @@ final class NodeRecovery {
       } finally {
         node.stop();
       }
+    } catch (RuntimeException e) {
+      // The shutdown hook reports an interruption, whatever it has made fail.
+      if (cancelled.future().isComplete()) {
+        return KintsugiCli.EXIT_FAILED;
+      }
+      throw e;
     } finally {
       if (!hadKey && (!keyVerified || input.request().dryRun())) {
         delete(storedKey);

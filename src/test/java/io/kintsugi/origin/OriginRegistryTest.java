@@ -40,6 +40,7 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.CredentialCipher;
 import io.kintsugi.origin.marker.ShardOriginProbeResult;
 import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonArray;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -539,6 +540,26 @@ class OriginRegistryTest {
     awaitPath("c", "b", MarkerState.OURS);
     awaitPath("a", "c", MarkerState.BLANK);
     assertThat(fixture.root("c")).isEmptyDirectory();
+  }
+
+  @Test
+  void disksListedUnderOtherIdsKeepTheirOwn() throws Exception {
+    var first = fixture.origin("a").origin("b").start();
+    create(local("added"));
+    fixture.stop(first);
+    moveDisk("a", "x");
+    moveDisk("b", "a");
+    moveDisk("added", "y");
+
+    fixture.with("origins", new JsonArray()).origin("y").origin("a").origin("x");
+    for (int start = 0; start < 2; start++) {
+      var deployment = fixture.start();
+      assertThat(ids()).containsExactlyInAnyOrder("a", "b", "added");
+      awaitPath("a", "x", MarkerState.OURS);
+      awaitPath("b", "a", MarkerState.OURS);
+      awaitPath("added", "y", MarkerState.OURS);
+      fixture.stop(deployment);
+    }
   }
 
   @Test
