@@ -2,16 +2,17 @@ package io.kintsugi.recover;
 
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.bus.InlineBytes;
-import io.kintsugi.driver.DriverError;
-import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.journal.PoolMembership;
+import io.kintsugi.origin.io.LocalWriterCheck;
 import io.kintsugi.recover.DiskSurvey.Content;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -26,22 +27,28 @@ final class DiskReader {
   private DiskReader() {}
 
   static Content read(Path root, KeyRing keys) {
-    var driver = new LocalDriver(root);
     try {
-      var bytes = driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
+      var bytes = readSmall(root, OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
       return switch (OriginMarker.decodeAnyCluster(bytes, keys)) {
         case OriginMarker.Decoded.Authentic(var marker) ->
-            new Content.Verified(marker, readMembership(driver, marker, keys));
+            new Content.Verified(marker, readMembership(root, marker, keys));
         case OriginMarker.Decoded.WrongKey(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.Foreign(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.Unreadable(var reason) ->
             new Content.Unusable("has a damaged " + OriginMarker.FILE_NAME + " (" + reason + ")");
       };
-    } catch (DriverException e) {
-      return new Content.Unusable(
-          e.error() instanceof DriverError.NotFound
-              ? describeMissingMarker(root)
-              : "cannot be read (" + e.error().describe() + ")");
+    } catch (NoSuchFileException _) {
+      return new Content.Unusable(describeMissingMarker(root));
+    } catch (AccessDeniedException _) {
+      return new Content.Unusable("cannot be read by user " + System.getProperty("user.name"));
+    } catch (IOException e) {
+      return new Content.Unusable("cannot be read (" + e.getMessage() + ")");
+    }
+  }
+
+  private static byte[] readSmall(Path root, String name, int maxBytes) throws IOException {
+    try (var in = Files.newInputStream(root.resolve(name))) {
+      return in.readNBytes(maxBytes);
     }
   }
 
@@ -54,9 +61,9 @@ final class DiskReader {
   }
 
   private static @Nullable PoolMembership readMembership(
-      StorageDriver driver, OriginMarker marker, KeyRing keys) {
+      Path root, OriginMarker marker, KeyRing keys) {
     try {
-      var bytes = driver.readSmall(JournalFileName.MEMBERSHIP_PATH, MAX_MEMBERSHIP_BYTES);
+      var bytes = readSmall(root, JournalFileName.MEMBERSHIP_PATH, MAX_MEMBERSHIP_BYTES);
       return PoolMembership.decode(
           new JournalFiles(
               marker.clusterId(),
@@ -65,7 +72,7 @@ final class DiskReader {
               List.of(),
               InlineBytes.of(bytes)),
           keys);
-    } catch (DriverException _) {
+    } catch (IOException _) {
       return null;
     }
   }
@@ -73,17 +80,9 @@ final class DiskReader {
   /// Returns whether a process on this machine has one of the disk's journal files open for
   /// writing.
   static boolean hasOpenJournal(Path root) {
-    var driver = new LocalDriver(root);
-    try {
-      for (var name : journalVersions(root).keySet()) {
-        if (driver.isOpenForWriting(JournalFileName.DIRECTORY + "/" + name)) {
-          return true;
-        }
-      }
-      return false;
-    } catch (DriverException _) {
-      return false;
-    }
+    return journalVersions(root).keySet().stream()
+        .anyMatch(name ->
+            LocalWriterCheck.isOpenForWriting(root, JournalFileName.DIRECTORY + "/" + name));
   }
 
   /// Returns the modification time of each journal file. Sizes would not show an append, because

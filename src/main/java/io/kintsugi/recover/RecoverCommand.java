@@ -6,7 +6,9 @@ import io.kintsugi.config.NodeCommands;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.RecoverOptions;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
-import java.io.PrintStream;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.OutputStream;
 import java.util.HashMap;
 import java.util.Map;
 import picocli.CommandLine;
@@ -18,11 +20,13 @@ public final class RecoverCommand {
   private RecoverCommand() {}
 
   public static void main(String[] args) throws InterruptedException {
-    System.exit(run(System.out, System.err, System.getenv(), args));
+    var out = new FileOutputStream(FileDescriptor.out);
+    var err = new FileOutputStream(FileDescriptor.err);
+    System.exit(run(out, err, System.getenv(), args));
   }
 
   /// Returns the exit code. Progress and errors go to `err`.
-  public static int run(PrintStream out, PrintStream err, Map<String, String> env, String... args)
+  public static int run(OutputStream out, OutputStream err, Map<String, String> env, String... args)
       throws InterruptedException {
     var parser = NodeCommands.parser("recover");
     // Origins are not trusted, and their content appears in messages.

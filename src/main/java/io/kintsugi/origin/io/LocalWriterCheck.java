@@ -1,0 +1,20 @@
+package io.kintsugi.origin.io;
+
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.local.LocalDriver;
+import java.nio.file.Path;
+
+/// Tells whether a process on this machine is writing a file of a local disk that is not running as
+/// an origin here.
+public final class LocalWriterCheck {
+  private LocalWriterCheck() {}
+
+  /// Returns false if that cannot be determined. Blocks.
+  public static boolean isOpenForWriting(Path root, String name) {
+    try {
+      return new LocalDriver(root).isOpenForWriting(name);
+    } catch (DriverException _) {
+      return false;
+    }
+  }
+}
