@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -63,6 +64,9 @@ class ArchitectureTest {
           "s3");
   private static final String[] FEATURE_PACKAGES =
       FEATURES.stream().map(feature -> BASE + "." + feature + "..").toArray(String[]::new);
+
+  /// The records stored on the origins, which every feature may use.
+  private static final String STORED_FORMAT = BASE + ".catalog.changelog.format";
 
   /// The groups of packages that depend on each other. A group may shrink, but no package may join
   /// one. All other packages, including those of `catalog` and `origin`, are free of cycles.
@@ -144,6 +148,23 @@ class ArchitectureTest {
         .matching(BASE + ".(" + String.join("|", FEATURES) + ")..")
         .should()
         .notDependOnEachOther()
+        .ignoreDependency(alwaysTrue(), resideInAnyPackage(STORED_FORMAT))
+        .check(CODE);
+  }
+
+  @Test
+  void storedRecordsAreIndependentOfBusMessages() {
+    classes()
+        .that()
+        .resideInAPackage(STORED_FORMAT)
+        .should()
+        .onlyDependOnClassesThat()
+        .resideInAnyPackage(
+            "java..",
+            "org.jspecify..",
+            "com.fasterxml.jackson.annotation..",
+            BASE + ".core",
+            STORED_FORMAT)
         .check(CODE);
   }
 
@@ -245,8 +266,8 @@ class ArchitectureTest {
             BASE + ".authorization..",
             BASE + ".web..")
         .should()
-        .dependOnClassesThat()
-        .resideInAnyPackage(FEATURE_PACKAGES)
+        .dependOnClassesThat(
+            resideInAnyPackage(FEATURE_PACKAGES).and(not(resideInAnyPackage(STORED_FORMAT))))
         .check(CODE);
   }
 

@@ -3,7 +3,10 @@ package io.kintsugi.catalog;
 import static io.kintsugi.catalog.CatalogGenerator.BUCKET;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -20,7 +23,6 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
@@ -269,7 +271,16 @@ public final class CatalogScalingBenchmark {
         () -> {
           var sequencer = new ChangeSequencer();
           for (int i = 0; i < changes; i++) {
-            sequencer.addChange(ChangeKind.OBJECT_COMMITTED, request);
+            sequencer.addChange(
+                ChangeKind.OBJECT_COMMITTED,
+                new ObjectCommitted(
+                    request.bucket(),
+                    request.key(),
+                    request.versionId(),
+                    StoredObjectMapper.toStored(request.info()),
+                    StoredObjectMapper.toStored(request.segments()),
+                    true,
+                    List.of()));
             var id = SqlIds.uuid(catalog.nextId(session));
             sequencer.addVersion(
                 new ChangeSequencer.NewVersion(

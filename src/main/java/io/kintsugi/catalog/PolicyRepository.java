@@ -1,6 +1,8 @@
 package io.kintsugi.catalog;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -9,7 +11,6 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -41,7 +42,11 @@ final class PolicyRepository {
                 return findAlreadySaved(tx, request);
               }
               var saved = toPolicy(rows.iterator().next());
-              return ChangeSequencer.appendOne(tx, ChangeKind.POLICY_SAVED, saved);
+              return ChangeSequencer.appendOne(
+                      tx,
+                      ChangeKind.POLICY_SAVED,
+                      new PolicySaved(saved.name(), saved.json(), saved.version()))
+                  .map(saved);
             }));
   }
 

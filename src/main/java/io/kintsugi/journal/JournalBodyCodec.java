@@ -1,56 +1,42 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
+import io.kintsugi.catalog.changelog.format.StoredChange;
+import io.kintsugi.catalog.changelog.format.StoredSnapshotRow;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.Pure;
-import java.util.ArrayList;
 import java.util.List;
 
-/// Encodes the body of a journal record as JSON lines: a header with the cluster id, then one line
-/// per change or snapshot row.
+/// Converts between the catalog's changes or snapshot rows and the body of a journal record.
 @Pure
 public final class JournalBodyCodec {
-  record BodyHeader(String cluster) {}
-
   private JournalBodyCodec() {}
 
   public static String encodeChanges(String clusterId, List<Change> changes) {
-    return encode(clusterId, changes);
+    return JournalBodyFormat.encode(
+        clusterId,
+        changes.stream()
+            .map(change ->
+                new StoredChange(change.seq(), change.kind(), change.at(), change.bodyJson()))
+            .toList());
   }
 
   public static String encodeRows(String clusterId, List<SnapshotRow> rows) {
-    return encode(clusterId, rows);
+    return JournalBodyFormat.encode(
+        clusterId,
+        rows.stream().map(row -> new StoredSnapshotRow(row.table(), row.rowJson())).toList());
   }
 
-  static String encode(String clusterId, List<? extends Record> entries) {
-    var text = new StringBuilder(JsonCodec.encodeToString(new BodyHeader(clusterId))).append('\n');
-    entries.forEach(entry -> text.append(JsonCodec.encodeToString(entry)).append('\n'));
-    return text.toString();
+  public static List<Change> decodeChanges(String body) {
+    return JournalBodyFormat.decodeEntries(body, StoredChange.class).stream()
+        .map(change -> new Change(change.seq(), change.kind(), change.at(), change.bodyJson()))
+        .toList();
   }
 
-  /// Returns the cluster id from the header line.
-  ///
-  /// @throws IllegalArgumentException if the header line is missing or malformed
-  public static String decodeClusterId(String body) {
-    int end = body.indexOf('\n');
-    if (end < 0) {
-      throw new IllegalArgumentException("record body has no header line");
-    }
-    return JsonCodec.decode(body.substring(0, end), BodyHeader.class).cluster();
-  }
-
-  /// Decodes the entries that follow the header line.
-  ///
-  /// @throws IllegalArgumentException if an entry is malformed
-  public static <T extends Record> List<T> decodeEntries(String body, Class<T> type) {
-    var entries = new ArrayList<T>();
-    int position = body.indexOf('\n') + 1;
-    while (position < body.length()) {
-      int end = body.indexOf('\n', position);
-      entries.add(JsonCodec.decode(body.substring(position, end < 0 ? body.length() : end), type));
-      position = end < 0 ? body.length() : end + 1;
-    }
-    return entries;
+  public static List<SnapshotRow> decodeRows(String body) {
+    return JournalBodyFormat.decodeEntries(body, StoredSnapshotRow.class).stream()
+        .map(row -> new SnapshotRow(row.table(), row.rowJson()))
+        .toList();
   }
 }

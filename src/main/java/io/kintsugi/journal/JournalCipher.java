@@ -2,10 +2,10 @@ package io.kintsugi.journal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SecretCipher;

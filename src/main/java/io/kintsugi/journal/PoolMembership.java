@@ -1,6 +1,7 @@
 package io.kintsugi.journal;
 
-import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ClusterKey;
@@ -35,7 +36,7 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
       String location,
       String domain,
       boolean draining,
-      @Nullable DefinitionRow definition,
+      @Nullable OriginDefined definition,
       @Nullable String node) {
     Member withNode(@Nullable String newNode) {
       return new Member(id, incarnation, location, domain, draining, definition, newNode);
@@ -70,7 +71,7 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
   }
 
   public byte[] encode(String clusterId, ClusterKey key) {
-    var body = JournalBodyCodec.encode(clusterId, List.of(this));
+    var body = JournalBodyFormat.encode(clusterId, List.of(this));
     return new JournalRecord(JournalRecord.Kind.MEMBERSHIP, 0, seq, seq, 1, body).encode(key);
   }
 
@@ -81,8 +82,8 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
             && JournalRecord.decode(stored.toByteArray(), 0, stored.sizeBytes(), keys)
                 instanceof JournalRecord.Decoded.Ok(var record, _)
             && record.kind() == JournalRecord.Kind.MEMBERSHIP
-            && JournalBodyCodec.decodeClusterId(record.body()).equals(files.clusterId())
-        ? JournalBodyCodec.decodeEntries(record.body(), PoolMembership.class).getFirst()
+            && JournalBodyFormat.decodeClusterId(record.body()).equals(files.clusterId())
+        ? JournalBodyFormat.decodeEntries(record.body(), PoolMembership.class).getFirst()
         : null;
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
@@ -75,10 +77,12 @@ public final class PoolMembershipStore {
     if (JournalPlacementPolicy.requiresTwoNodes(origins)) {
       origins.forEach(origin -> nodes.put(origin.id(), origin.attachedNode()));
     }
-    var definitions = new HashMap<String, DefinitionRow>();
+    var definitions = new HashMap<String, OriginDefined>();
     for (var stored : storedDefinitions) {
       var definition = stored.definition();
-      definitions.put(definition.id(), new DefinitionRow(definition, null, stored.version()));
+      definitions.put(
+          definition.id(),
+          new OriginDefined(StoredOriginMapper.toStored(definition), null, stored.version()));
       domains.put(definition.id(), definition.domain());
     }
     var members = new ArrayList<PoolMembership.Member>();

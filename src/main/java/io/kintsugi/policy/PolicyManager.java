@@ -1,15 +1,13 @@
 package io.kintsugi.policy;
 
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.ChangeHealPolicy;
 import io.kintsugi.contract.PolicyContract.ChangeScanPolicy;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
-import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.PolicyContract.Policies;
-import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.StopSystem;
-import io.kintsugi.contract.PolicyContract.SystemState;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
@@ -25,7 +23,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -113,16 +110,23 @@ final class PolicyManager {
     var system = byName.get("system");
     var loaded =
         new Policies(
-            scan == null ? defaults.scan() : JsonCodec.decode(scan.json(), ScanPolicy.class),
-            heal == null ? defaults.heal() : JsonCodec.decode(heal.json(), HealPolicy.class),
+            scan == null ? defaults.scan() : StoredPolicyCodec.decodeScanPolicy(scan.json()),
+            heal == null ? defaults.heal() : StoredPolicyCodec.decodeHealPolicy(heal.json()),
             system == null
                 ? defaults.system()
-                : JsonCodec.decode(system.json(), SystemState.class));
+                : StoredPolicyCodec.decodeSystemState(system.json()));
     policies = loaded;
-    return (scan == null ? save("scan", loaded.scan(), 0) : Future.<Void>succeededFuture())
-        .compose(_ -> heal == null ? save("heal", loaded.heal(), 0) : Future.succeededFuture())
-        .compose(
-            _ -> system == null ? save("system", loaded.system(), 0) : Future.succeededFuture());
+    return (scan == null
+            ? save("scan", StoredPolicyCodec.encode(loaded.scan()), 0)
+            : Future.<Void>succeededFuture())
+        .compose(_ ->
+            heal == null
+                ? save("heal", StoredPolicyCodec.encode(loaded.heal()), 0)
+                : Future.succeededFuture())
+        .compose(_ ->
+            system == null
+                ? save("system", StoredPolicyCodec.encode(loaded.system()), 0)
+                : Future.succeededFuture());
   }
 
   /// Reloads when the catalog fence is lifted, replacing the defaults used in the meantime.
@@ -172,7 +176,7 @@ final class PolicyManager {
               .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
               .toList();
       return SequentialFutures.forEach(addedBuckets, this::requireBucket)
-          .compose(_ -> save("scan", scan, current.scan().version()))
+          .compose(_ -> save("scan", StoredPolicyCodec.encode(scan), current.scan().version()))
           .compose(_ -> applyAndPublish(new Policies(scan, current.heal(), current.system())));
     });
   }
@@ -198,7 +202,7 @@ final class PolicyManager {
       requireVersion("heal", change.expectedVersion(), current.heal().version());
       var heal = PolicyValidator.applyChange(current.heal(), change);
       requireValid(PolicyValidator.validate(heal));
-      return save("heal", heal, current.heal().version())
+      return save("heal", StoredPolicyCodec.encode(heal), current.heal().version())
           .compose(_ -> applyAndPublish(new Policies(current.scan(), heal, current.system())))
           .compose(next -> remapHealPriorities().map(next));
     });
@@ -216,12 +220,13 @@ final class PolicyManager {
       requireValid(violations);
       return (scan.equals(current.scan())
               ? Future.<Void>succeededFuture()
-              : save("scan", scan, current.scan().version()))
+              : save("scan", StoredPolicyCodec.encode(scan), current.scan().version()))
           .compose(_ ->
               heal.equals(current.heal())
                   ? Future.succeededFuture()
-                  : save("heal", heal, current.heal().version()))
-          .compose(_ -> save("system", system, current.system().version()))
+                  : save("heal", StoredPolicyCodec.encode(heal), current.heal().version()))
+          .compose(
+              _ -> save("system", StoredPolicyCodec.encode(system), current.system().version()))
           .compose(_ -> applyAndPublish(new Policies(scan, heal, system)));
     });
   }
@@ -230,7 +235,7 @@ final class PolicyManager {
     return enqueueUpdate(() -> {
       var current = policies();
       var system = PolicyValidator.applyStop(current.system());
-      return save("system", system, current.system().version())
+      return save("system", StoredPolicyCodec.encode(system), current.system().version())
           .compose(_ -> applyAndPublish(new Policies(current.scan(), current.heal(), system)));
     });
   }
@@ -274,11 +279,10 @@ final class PolicyManager {
     return Future.succeededFuture(next);
   }
 
-  private Future<Void> save(String name, Record policy, long expectedVersion) {
+  private Future<Void> save(String name, String json, long expectedVersion) {
     return env.bus()
         .request(
-            CatalogPolicyContract.SAVE_POLICY_ROW,
-            new SavePolicyRow(name, JsonCodec.encodeToString(policy), expectedVersion))
+            CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(name, json, expectedVersion))
         .mapEmpty();
   }
 

@@ -6,6 +6,7 @@ import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSI
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
@@ -57,7 +58,7 @@ class BucketDocumentIT {
         new SetBucketDocument(
             "files",
             BucketDocumentKind.OBJECT_LOCK,
-            new ObjectLockConfiguration(null).toDocument());
+            StoredPolicyCodec.encode(new ObjectLockConfiguration(null)));
     assertThat(catalog.expectFailure(SET_BUCKET_DOCUMENT, lock).reason())
         .isEqualTo(FailureReason.BUCKET_STATE);
     assertThat(catalog.call(GET_BUCKET_DOCUMENTS, get).documents())

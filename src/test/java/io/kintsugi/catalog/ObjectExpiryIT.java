@@ -3,6 +3,7 @@ package io.kintsugi.catalog;
 import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -149,7 +150,8 @@ class ObjectExpiryIT {
             null,
             null,
             Map.of(
-                BucketDocumentKind.OBJECT_LOCK, new ObjectLockConfiguration(null).toDocument())));
+                BucketDocumentKind.OBJECT_LOCK,
+                StoredPolicyCodec.encode(new ObjectLockConfiguration(null)))));
   }
 
   @Test

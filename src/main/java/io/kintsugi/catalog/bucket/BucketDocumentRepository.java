@@ -1,6 +1,8 @@
 package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDocumentSet;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.RequestBatcher;
@@ -8,14 +10,13 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.object.VersioningMode;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -112,15 +113,16 @@ public final class BucketDocumentRepository {
     var content = request.content();
     requireValid(request.kind(), content);
     if (request.kind() == BucketDocumentKind.OBJECT_LOCK && content != null) {
-      retentionCap.requireDefault(ObjectLockConfiguration.parse(content));
+      retentionCap.requireDefault(StoredPolicyCodec.decodeObjectLock(content));
     }
+    var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
     return db.inTransaction(tx ->
             lockOwner(tx, name, request.kind())
-                .compose(_ -> apply(tx, request))
+                .compose(_ -> apply(tx, change))
                 .compose(rows ->
                     rows.rowCount() == 0
-                        ? Future.succeededFuture(request)
-                        : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, request)))
+                        ? Future.<Void>succeededFuture()
+                        : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, change)))
         .map(_ -> new EmptyResponse());
   }
 
@@ -162,8 +164,8 @@ public final class BucketDocumentRepository {
         });
   }
 
-  public static Future<RowSet<Row>> apply(SqlConnection tx, SetBucketDocument change) {
-    var kind = change.kind().storedName();
+  public static Future<RowSet<Row>> apply(SqlConnection tx, BucketDocumentSet change) {
+    var kind = change.kind();
     return change.content() == null
         ? Database.run(
             tx,
@@ -174,11 +176,11 @@ public final class BucketDocumentRepository {
   }
 
   public static Future<?> insertAll(
-      SqlConnection tx, String bucket, Map<BucketDocumentKind, String> documents) {
+      SqlConnection tx, String bucket, Map<String, String> documents) {
     return Future.all(
         documents.entrySet().stream()
             .map(
-                entry -> apply(tx, new SetBucketDocument(bucket, entry.getKey(), entry.getValue())))
+                entry -> apply(tx, new BucketDocumentSet(bucket, entry.getKey(), entry.getValue())))
             .toList());
   }
 
@@ -202,7 +204,7 @@ public final class BucketDocumentRepository {
         throw CatalogErrors.invalid("Object Lock cannot be disabled");
       }
       // Every commit parses this document, so a malformed one would fail entire batches.
-      ObjectLockConfiguration.parse(content);
+      StoredPolicyCodec.decodeObjectLock(content);
     }
     SqlIds.requireText("document", content);
     if (content != null && content.getBytes(StandardCharsets.UTF_8).length > MAX_CONTENT_BYTES) {

@@ -1,10 +1,12 @@
 package io.kintsugi.catalog.bucket;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDeleted;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketSaved;
+import io.kintsugi.catalog.changelog.format.BucketChanges.StoredQuota;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.StoredLayout;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -23,8 +25,6 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
-import io.kintsugi.contract.catalog.ChangeKind;
-import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -39,12 +39,12 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
@@ -52,24 +52,6 @@ public final class BucketRepository {
   private static final String COLUMNS =
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region, "
           + BucketUsageCounters.COLUMNS;
-
-  /// The change log payload for a created or updated bucket.
-  ///
-  /// @param quota null if there is none, as in every created bucket
-  /// @param documents the initial documents of a created bucket
-  public record BucketChange(
-      String name,
-      ErasureLayout layout,
-      String bucketClass,
-      PlacementStrategy strategy,
-      String onShortage,
-      @Nullable String region,
-      Instant created,
-      long version,
-      @Nullable String versioning,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BucketQuota quota,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
-          Map<BucketDocumentKind, String> documents) {}
 
   private final Database db;
   private final MessageBus bus;
@@ -111,6 +93,9 @@ public final class BucketRepository {
 
   private Future<Bucket> create(
       CreateBucket request, @Nullable ErasureLayout given, String bucketClass) {
+    var documents =
+        request.documents().entrySet().stream()
+            .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
     return db.inTransaction(tx ->
         requireNoTree(tx, request.name())
             .compose(_ -> chooseLayout(tx, given))
@@ -118,10 +103,8 @@ public final class BucketRepository {
             .map(rows -> requireInserted(rows, request.name()))
             .compose(row ->
                 BucketDocumentRepository.awaitNameReleased(tx, request.name())
-                    .compose(_ ->
-                        BucketDocumentRepository.insertAll(tx, request.name(), request.documents()))
-                    .compose(
-                        _ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, request.documents())))
+                    .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
+                    .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
             .map(BucketRepository::toBucket));
   }
 
@@ -266,7 +249,7 @@ public final class BucketRepository {
                   Database.run(tx, RetentionPolicyRepository.DELETE_BUCKET_POLICY, request.name()))
               .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> {
-                sequencer.addChange(ChangeKind.BUCKET_DELETED, request);
+                sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
                 return sequencer.append(tx);
               })
               .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
@@ -291,22 +274,23 @@ public final class BucketRepository {
   }
 
   private static Future<Row> logChange(
-      SqlConnection tx, Row row, ChangeKind kind, Map<BucketDocumentKind, String> documents) {
+      SqlConnection tx, Row row, ChangeKind kind, Map<String, String> documents) {
     var bucket = toBucket(row);
+    var quota = bucket.quota();
     return ChangeSequencer.appendOne(
             tx,
             kind,
-            new BucketChange(
+            new BucketSaved(
                 bucket.name(),
-                bucket.layout(),
+                new StoredLayout(bucket.layout().k(), bucket.layout().m()),
                 bucket.bucketClass(),
-                bucket.strategy(),
+                bucket.strategy().label(),
                 bucket.onShortage(),
                 row.getString("region"),
                 bucket.created(),
                 bucket.version(),
                 bucket.versioning(),
-                bucket.quota().hasLimit() ? bucket.quota() : null,
+                quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
                 documents))
         .map(_ -> row);
   }

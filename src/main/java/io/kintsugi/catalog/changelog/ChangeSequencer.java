@@ -7,9 +7,9 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
@@ -89,7 +89,7 @@ public final class ChangeSequencer {
   /// Adds a change and returns its 1-based position. Versions added or deleted next get its
   /// sequence number.
   public int addChange(ChangeKind kind, Record body) {
-    changes.add(kind.storedName(), JsonCodec.encodeToString(body));
+    changes.add(kind.storedName(), JsonCodec.encodeToString(kind.bodyType().cast(body)));
     return changes.size();
   }
 
@@ -158,10 +158,10 @@ public final class ChangeSequencer {
     return json.encode();
   }
 
-  /// Appends the only change of a transaction and returns its body.
-  public static <R extends Record> Future<R> appendOne(SqlConnection tx, ChangeKind kind, R body) {
+  /// Appends the only change of a transaction.
+  public static Future<Void> appendOne(SqlConnection tx, ChangeKind kind, Record body) {
     var sequencer = new ChangeSequencer();
     sequencer.addChange(kind, body);
-    return sequencer.append(tx).map(_ -> body);
+    return sequencer.append(tx).mapEmpty();
   }
 }

@@ -2,13 +2,13 @@ package io.kintsugi.catalog.changelog;
 
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.changelog.format.RowChanged;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.pgclient.PgException;
 import io.vertx.sqlclient.SqlConnection;

@@ -1,24 +1,25 @@
 package io.kintsugi.catalog.federation;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeObject;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
 import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.common.stored.StoredTreeMapper;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.FindTreeObjects;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.SaveTreeObject;
-import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObjects;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import org.jspecify.annotations.Nullable;
 
 /// Stores and journals the S3 metadata of keys in trees.
 public final class TreeObjectRepository {
@@ -33,11 +34,6 @@ public final class TreeObjectRepository {
        WHERE tree = $1 AND key = ANY($2) AND open AND pending_replicas ->> 'object' IS NOT NULL
       """;
 
-  /// The change log payload.
-  ///
-  /// @param object null if the metadata was removed
-  public record TreeObjectSaved(String tree, String key, @Nullable TreeObject object) {}
-
   private final Database db;
 
   public TreeObjectRepository(Database db) {
@@ -50,16 +46,20 @@ public final class TreeObjectRepository {
     return db.query(FIND, request.tree(), keys)
         .map(rows ->
             new TreeObjects(
-                SqlRows.map(rows, row -> JsonCodec.decode(row.getString(0), TreeObject.class))));
+                SqlRows.map(
+                    rows,
+                    row ->
+                        StoredTreeMapper.fromStored(
+                            JsonCodec.decode(row.getString(0), StoredTreeObject.class)))));
   }
 
   public Future<EmptyResponse> save(SaveTreeObject request) {
     SqlIds.requireKey(request.key());
+    var object = request.object() == null ? null : StoredTreeMapper.toStored(request.object());
     return db.inTransaction(tx ->
         LeaseRepository.requireNoTakeover(
                 tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
-            .compose(_ ->
-                save(tx, new TreeObjectSaved(request.tree(), request.key(), request.object()))));
+            .compose(_ -> save(tx, new TreeObjectSaved(request.tree(), request.key(), object))));
   }
 
   static Future<EmptyResponse> save(SqlConnection tx, TreeObjectSaved change) {

@@ -1,28 +1,27 @@
 package io.kintsugi.catalog.federation;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeDefinition;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.common.stored.StoredTreeMapper;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
-import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -35,35 +34,11 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /// Stores the definitions of trees, which share a namespace with regular buckets.
 public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
   private static final int DEFAULT_REPLICAS = 2;
-
-  /// The JSON in the `definition` column.
-  ///
-  /// @param replicationFactor null in definitions that predate the setting
-  /// @param maintenance null if not configured
-  private record StoredDefinition(
-      List<Source> sources,
-      ConflictPolicy conflicts,
-      boolean writes,
-      @Nullable Integer replicationFactor,
-      @JsonProperty("care") @Nullable MaintenancePolicy maintenance,
-      @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY)
-          boolean partialListings) {
-    StoredDefinition {
-      sources = List.copyOf(sources);
-    }
-
-    int effectiveReplicationFactor() {
-      return replicationFactor == null
-          ? Math.min(DEFAULT_REPLICAS, sources.size())
-          : replicationFactor;
-    }
-  }
 
   private final Database db;
 
@@ -75,12 +50,12 @@ public final class TreeRepository {
     var name = request.name();
     BucketValidator.requireName(name);
     var definition =
-        new StoredDefinition(
-            request.sources(),
-            request.conflicts(),
+        new StoredTreeDefinition(
+            request.sources().stream().map(StoredTreeMapper::toStored).toList(),
+            request.conflicts().label(),
             request.writes(),
             request.replicationFactor(),
-            request.maintenance(),
+            StoredTreeMapper.toStored(request.maintenance()),
             request.partialListings());
     var json = JsonCodec.encodeToString(definition);
     SqlIds.requireStorableJson("definition", json);
@@ -118,7 +93,7 @@ public final class TreeRepository {
         && existing.writes() == request.writes()
         && existing.partialListings() == request.partialListings()
         && existing.replicationFactor()
-            == JsonCodec.decode(json, StoredDefinition.class).effectiveReplicationFactor()
+            == replicationFactor(JsonCodec.decode(json, StoredTreeDefinition.class))
         && Objects.equals(existing.maintenance(), request.maintenance())) {
       return Future.succeededFuture(existing);
     }
@@ -139,22 +114,29 @@ public final class TreeRepository {
                 : Future.succeededFuture(savedRows))
         .compose(savedRows -> {
           var tree = toTree(savedRows.iterator().next());
-          return ChangeSequencer.appendOne(tx, ChangeKind.TREE_SAVED, tree);
+          return ChangeSequencer.appendOne(
+                  tx, ChangeKind.TREE_SAVED, StoredTreeMapper.toStored(tree))
+              .map(tree);
         });
   }
 
   private static Tree toTree(Row row) {
-    var definition = JsonCodec.decode(row.getString(1), StoredDefinition.class);
+    var definition = JsonCodec.decode(row.getString(1), StoredTreeDefinition.class);
     return new Tree(
         row.getString(0),
-        definition.sources(),
-        definition.conflicts(),
+        definition.sources().stream().map(StoredTreeMapper::fromStored).toList(),
+        LabeledEnum.parse(ConflictPolicy.class, definition.conflicts()),
         row.getOffsetDateTime(2).toInstant(),
         row.getLong(3),
         definition.writes(),
-        definition.effectiveReplicationFactor(),
-        definition.maintenance(),
+        replicationFactor(definition),
+        StoredTreeMapper.fromStored(definition.maintenance()),
         definition.partialListings());
+  }
+
+  private static int replicationFactor(StoredTreeDefinition definition) {
+    return Objects.requireNonNullElse(
+        definition.replicationFactor(), Math.min(DEFAULT_REPLICAS, definition.sources().size()));
   }
 
   public Future<LoadedTrees> load(LoadTrees request) {
@@ -179,34 +161,35 @@ public final class TreeRepository {
 
   /// Deletes a tree if it exists, and aborts its multipart uploads.
   public Future<EmptyResponse> drop(DropTree request) {
+    var change = new TreeDropped(request.name());
     return db.inTransaction(tx ->
-        drop(tx, request)
+        drop(tx, change)
             .compose(rows -> {
               if (rows.rowCount() == 0) {
                 return Future.succeededFuture(new EmptyResponse());
               }
               return MultipartUploadRepository.abortStaged(tx, request.name())
-                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request))
+                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, change))
                   .map(_ -> new EmptyResponse());
             }));
   }
 
-  public static Future<RowSet<Row>> drop(SqlConnection tx, DropTree request) {
-    return Database.run(tx, "DELETE FROM tree WHERE name = $1", request.name())
+  public static Future<RowSet<Row>> drop(SqlConnection tx, TreeDropped change) {
+    return Database.run(tx, "DELETE FROM tree WHERE name = $1", change.name())
         .compose(rows ->
             rows.rowCount() == 0
                 ? Future.succeededFuture(rows)
-                : BucketDocumentRepository.deleteAll(tx, request.name()).map(rows));
+                : BucketDocumentRepository.deleteAll(tx, change.name()).map(rows));
   }
 
-  public static Future<?> replay(SqlConnection tx, Tree tree) {
+  public static Future<?> replay(SqlConnection tx, TreeSaved tree) {
     return Database.run(
         tx,
         "INSERT INTO tree (name, definition, created, version) VALUES ($1, $2::text::jsonb, $3, $4)"
             + " ON CONFLICT (name) DO UPDATE SET definition = $2::text::jsonb, version = $4",
         tree.name(),
         JsonCodec.encodeToString(
-            new StoredDefinition(
+            new StoredTreeDefinition(
                 tree.sources(),
                 tree.conflicts(),
                 tree.writes(),

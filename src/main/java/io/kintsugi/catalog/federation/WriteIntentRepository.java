@@ -1,16 +1,22 @@
 package io.kintsugi.catalog.federation;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.TreeChanges.IntentCompleted;
+import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplica;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplicas;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeObject;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
 import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.common.stored.StoredObjectMapper;
+import io.kintsugi.common.stored.StoredTreeMapper;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
@@ -22,7 +28,6 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -103,31 +108,10 @@ public final class WriteIntentRepository {
           + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL,"
           + " block_checksums = excluded.block_checksums";
 
-  /// The stored form of an intent's pending replicas.
-  ///
-  /// @param node the node working on the intent, or null if there is none or it is unknown
-  /// @param object the metadata of an open write, otherwise null
-  private record StoredReplicas(
-      @JsonProperty("places") List<PendingReplica> replicas,
-      @Nullable String node,
-      @JsonProperty("life") @Nullable String processInstanceId,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable TreeObject object) {
-    StoredReplicas {
-      replicas = List.copyOf(replicas);
-    }
-
-    static String toJson(List<PendingReplica> replicas) {
-      return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null));
-    }
-  }
-
   /// A key's intent at the time a new one is opened.
   ///
   /// @param undoJson the intent to restore if the new one is undone
   private record ExistingIntent(WriteIntent intent, @Nullable String undoJson) {}
-
-  /// The change log payload for a completed intent.
-  public record IntentCompleted(String tree, String key, String id) {}
 
   private final Database db;
 
@@ -178,7 +162,10 @@ public final class WriteIntentRepository {
           }
           // An open intent may not have taken effect, so an undo restores its predecessor.
           return new ExistingIntent(
-              intent, intent.open() ? row.getString(9) : JsonCodec.encodeToString(intent));
+              intent,
+              intent.open()
+                  ? row.getString(9)
+                  : JsonCodec.encodeToString(StoredTreeMapper.toStored(intent)));
         });
   }
 
@@ -201,7 +188,7 @@ public final class WriteIntentRepository {
                 request.open(),
                 JsonCodec.encodeToString(
                     new StoredReplicas(
-                        replicas,
+                        StoredTreeMapper.toStored(replicas),
                         request.node(),
                         request.processInstanceId(),
                         pendingObject(request))),
@@ -209,7 +196,7 @@ public final class WriteIntentRepository {
         .map(rows -> toIntent(rows.iterator().next()));
   }
 
-  private static @Nullable TreeObject pendingObject(OpenWriteIntent request) {
+  private static @Nullable StoredTreeObject pendingObject(OpenWriteIntent request) {
     var info = request.info();
     if (info == null) {
       return null;
@@ -221,7 +208,8 @@ public final class WriteIntentRepository {
             .filter(Objects::nonNull)
             .map(Fingerprint::modified)
             .toList();
-    return new TreeObject(request.key(), info, request.sha256(), replaced, true);
+    return new StoredTreeObject(
+        request.key(), StoredObjectMapper.toStored(info), request.sha256(), replaced, true);
   }
 
   /// Gives the key the metadata of the write that took effect, or removes it after a delete.
@@ -230,17 +218,17 @@ public final class WriteIntentRepository {
   private static Future<EmptyResponse> saveObject(
       SqlConnection tx, UpdateWriteIntent request, Row intent) {
     var json = intent.getString("object");
-    TreeObject object = null;
+    StoredTreeObject object = null;
     if (json != null) {
-      var pending = JsonCodec.decode(json, TreeObject.class);
+      var pending = JsonCodec.decode(json, StoredTreeObject.class);
       object =
-          new TreeObject(
+          new StoredTreeObject(
               request.key(), pending.info(), pending.sha256(), request.publishedTimes(), false);
     } else if (!intent.getString("kind").equals(IntentKind.DELETED.toString())) {
       return Future.succeededFuture(new EmptyResponse());
     }
     return TreeObjectRepository.save(
-        tx, new TreeObjectRepository.TreeObjectSaved(request.tree(), request.key(), object));
+        tx, new TreeObjectSaved(request.tree(), request.key(), object));
   }
 
   /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
@@ -378,14 +366,16 @@ public final class WriteIntentRepository {
             request.tree(),
             request.key(),
             SqlIds.uuid(request.id()),
-            StoredReplicas.toJson(request.pendingReplicas()),
+            toJson(StoredTreeMapper.toStored(request.pendingReplicas())),
             request.backoffMillis())
         .compose(rows ->
             saveFileRecords(tx, request.written())
                 .compose(_ -> saveObject(tx, request, before))
                 .compose(_ ->
                     ChangeSequencer.appendOne(
-                        tx, ChangeKind.WRITE_INTENT_RETAINED, toIntent(rows.iterator().next()))))
+                        tx,
+                        ChangeKind.WRITE_INTENT_RETAINED,
+                        StoredTreeMapper.toStored(toIntent(rows.iterator().next())))))
         .map(new EmptyResponse());
   }
 
@@ -402,23 +392,27 @@ public final class WriteIntentRepository {
               var prior = rows.size() == 0 ? null : rows.iterator().next().getString(0);
               return prior == null
                   ? Future.succeededFuture(new EmptyResponse())
-                  : replay(tx, JsonCodec.decode(prior, WriteIntent.class))
+                  : replay(tx, JsonCodec.decode(prior, IntentRetained.class))
                       .map(_ -> new EmptyResponse());
             }));
   }
 
-  public static Future<?> replay(SqlConnection tx, WriteIntent intent) {
+  public static Future<?> replay(SqlConnection tx, IntentRetained intent) {
     return Database.run(
         tx,
         RESTORE,
         intent.tree(),
         intent.key(),
         SqlIds.uuid(intent.id()),
-        intent.kind().toString(),
+        intent.kind(),
         intent.sha256(),
         intent.sizeBytes(),
         intent.createdAt().atOffset(ZoneOffset.UTC),
-        StoredReplicas.toJson(intent.pendingReplicas()));
+        toJson(intent.pendingReplicas()));
+  }
+
+  private static String toJson(List<StoredReplica> replicas) {
+    return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null));
   }
 
   /// Deletes the key's intent regardless of its id, because a superseded intent logs no completion.
@@ -475,7 +469,7 @@ public final class WriteIntentRepository {
 
   private static WriteIntent toIntent(Row row) {
     var prior =
-        row.getString(9) == null ? null : JsonCodec.decode(row.getString(9), WriteIntent.class);
+        row.getString(9) == null ? null : JsonCodec.decode(row.getString(9), IntentRetained.class);
     return new WriteIntent(
         SqlIds.hex(row.getUUID(0)),
         row.getString(1),
@@ -485,8 +479,9 @@ public final class WriteIntentRepository {
         row.getLong(5),
         row.getOffsetDateTime(6).toInstant(),
         row.getBoolean(7),
-        JsonCodec.decode(row.getString(8), StoredReplicas.class).replicas(),
-        prior == null ? List.of() : prior.pendingReplicas(),
+        StoredTreeMapper.fromStored(
+            JsonCodec.decode(row.getString(8), StoredReplicas.class).replicas()),
+        prior == null ? List.of() : StoredTreeMapper.fromStored(prior.pendingReplicas()),
         prior == null ? null : prior.createdAt());
   }
 }

@@ -7,6 +7,7 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.cluster.LeaseRepository;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -16,6 +17,7 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
@@ -25,7 +27,6 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
 import io.kintsugi.contract.catalog.CatalogGcContract.SparsePacks;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -221,7 +222,8 @@ public final class PackCompactionRepository {
     bySegment.forEach((writeId, segmentMoves) ->
         sequencer.addChange(
             ChangeKind.SHARDS_MOVED,
-            new MoveShards(request.sessionId(), 0, 0, writeId, segmentMoves)));
+            StoredObjectMapper.toStored(
+                new MoveShards(request.sessionId(), 0, 0, writeId, segmentMoves))));
     return sequencer;
   }
 }

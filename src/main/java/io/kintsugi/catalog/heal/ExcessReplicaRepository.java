@@ -4,6 +4,9 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ShardChanges.CopiesTrimmed;
+import io.kintsugi.catalog.changelog.format.ShardChanges.TrimmedShard;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
@@ -13,7 +16,6 @@ import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardsTrimmed;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
@@ -124,23 +126,28 @@ public final class ExcessReplicaRepository {
                   ChangeSequencer.appendOne(
                       tx,
                       ChangeKind.SHARDS_TRIMMED,
-                      new TrimShards(
+                      new CopiesTrimmed(
                           request.sessionId(),
                           request.taskId(),
                           request.attempt(),
                           request.writeId(),
-                          applied.toList())))
+                          applied.map(ExcessReplicaRepository::toStored).toList())))
               .map(_ -> response);
         });
   }
 
-  public static Future<?> replay(SqlConnection tx, TrimShards trimmed) {
+  public static Future<?> replay(SqlConnection tx, CopiesTrimmed trimmed) {
     var writeId = SqlIds.uuid(trimmed.writeId());
     var params = new UnnestParameters(INT, ID);
-    for (ShardTrim trim : trimmed.trims()) {
+    for (var trim : trimmed.trims()) {
       params.add(trim.shardIndex(), SqlIds.uuid(trim.attemptId()));
     }
     return Database.run(tx, REPLAY, params.values(writeId))
         .compose(_ -> Database.run(tx, ShardLocationUpdater.REFRESH_PACKED, writeId));
+  }
+
+  private static TrimmedShard toStored(ShardTrim trim) {
+    return new TrimmedShard(
+        trim.shardIndex(), trim.attemptId(), trim.keptAttemptId(), trim.copies());
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.heal;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -8,12 +9,12 @@ import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.JsonCodec;
@@ -161,7 +162,7 @@ public final class HealBatchTransaction {
           for (var segment : healed) {
             var change = toChange(sessionId, segment, moved);
             if (!change.moves().isEmpty()) {
-              sequencer.addChange(ChangeKind.SHARDS_MOVED, change);
+              sequencer.addChange(ChangeKind.SHARDS_MOVED, StoredObjectMapper.toStored(change));
             }
             if (change.moves().size() == segment.moves().size()) {
               fullyMoved.add(segment);

@@ -5,6 +5,8 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ShardChanges.SegmentRestriped;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -15,12 +17,12 @@ import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.ErasureGeometry;
@@ -173,9 +175,6 @@ public final class RestripeRepository {
     return parameters;
   }
 
-  /// The change log payload for a replaced segment.
-  public record SegmentRestriped(String oldWriteId, String ownerId, Segment segment) {}
-
   public Future<SegmentSwapped> swap(SwapSegment request) {
     var old = SqlIds.uuid(request.oldWriteId());
     CommitDecision.requireIdOfSession(request.sessionId(), request.segment().writeId());
@@ -243,7 +242,8 @@ public final class RestripeRepository {
     var sequencer = new ChangeSequencer();
     sequencer.addChange(
         ChangeKind.SEGMENT_RESTRIPED,
-        new SegmentRestriped(request.oldWriteId(), SqlIds.hex(owner), segment));
+        new SegmentRestriped(
+            request.oldWriteId(), SqlIds.hex(owner), StoredObjectMapper.toStored(segment)));
     sequencer.markDataWritten();
     return replace(tx, request.oldWriteId(), owner, segment, null)
         .compose(_ -> missed.insert(tx))
@@ -272,7 +272,12 @@ public final class RestripeRepository {
   }
 
   public static Future<?> replay(SqlClient client, SegmentRestriped change, OffsetDateTime at) {
-    return replace(client, change.oldWriteId(), SqlIds.uuid(change.ownerId()), change.segment(), at)
+    return replace(
+            client,
+            change.oldWriteId(),
+            SqlIds.uuid(change.ownerId()),
+            StoredObjectMapper.fromStored(change.segment()),
+            at)
         .compose(_ ->
             Database.run(
                 client,

@@ -7,6 +7,8 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ShardChanges.LocationsMoved;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
@@ -15,10 +17,10 @@ import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -174,9 +176,10 @@ public final class ShardLocationUpdater {
   private record MoveResult(List<Integer> indexes, boolean changed) {}
 
   /// Applies a journaled move without checking the session, the claim or other copies.
-  public static Future<?> replay(SqlConnection tx, MoveShards moved) {
+  public static Future<?> replay(SqlConnection tx, LocationsMoved moved) {
     var writeId = SqlIds.uuid(moved.writeId());
-    return applyMoves(tx, writeId, moved.moves(), true)
+    return applyMoves(
+            tx, writeId, moved.moves().stream().map(StoredObjectMapper::fromStored).toList(), true)
         .compose(_ -> Database.run(tx, REFRESH_PACKED, writeId));
   }
 
@@ -241,7 +244,9 @@ public final class ShardLocationUpdater {
                       tx, request.taskId(), writeId, replacedAttemptIds(request)))
               .compose(_ ->
                   ChangeSequencer.appendOne(
-                      tx, ChangeKind.SHARDS_MOVED, toChange(request, result.indexes())))
+                      tx,
+                      ChangeKind.SHARDS_MOVED,
+                      StoredObjectMapper.toStored(toChange(request, result.indexes()))))
               .map(_ -> {
                 CrashPoint.MOVE_COMMITTING.hit();
                 return response;

@@ -1,7 +1,9 @@
 package io.kintsugi.catalog.object;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.WritesRejected;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
@@ -17,11 +19,10 @@ import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -36,16 +37,12 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Commits a batch of objects with distinct keys in one transaction.
 ///
 /// Statements are pipelined in three round trips: lock and read (sessions, buckets, then keys, each
 /// in sorted order); insert new keys; write everything else, with the change log last.
 public final class CommitTransaction {
-  /// The change log payload for rejected writes, whose shards a rebuild must not import.
-  public record WritesRejected(List<String> versionIds) {}
-
   private final List<CommitObject> requests;
   private final RetentionCap retentionCap;
   private final Map<String, Long> lowWatermarks = new HashMap<>();
@@ -55,19 +52,6 @@ public final class CommitTransaction {
   private final Map<UUID, ExistingVersion> existingVersions = new HashMap<>();
   private final Set<ShardLocation> markedForDeletion = new HashSet<>();
   private final QuotaAdmission quotas = new QuotaAdmission();
-
-  /// The change log payload for a committed object.
-  ///
-  /// @param nullVersion whether it was written while versioning was off
-  /// @param deletedVersionIds the versions it overwrote
-  public record ObjectCommitted(
-      String bucket,
-      String key,
-      String versionId,
-      ObjectInfo info,
-      List<Segment> segments,
-      @Nullable Boolean nullVersion,
-      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {}
 
   CommitTransaction(List<CommitObject> requests, RetentionCap retentionCap) {
     this.requests = requests;
@@ -305,8 +289,8 @@ public final class CommitTransaction {
                 request.bucket(),
                 request.key(),
                 request.versionId(),
-                newVersion.info(),
-                request.segments(),
+                StoredObjectMapper.toStored(newVersion.info()),
+                StoredObjectMapper.toStored(request.segments()),
                 newVersion.nullVersion(),
                 deleted.stream().map(SqlIds::hex).toList()));
     sequencer.addVersion(newVersion);

@@ -2,8 +2,10 @@ package io.kintsugi.catalog.object;
 
 import static java.util.Objects.requireNonNull;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.VersionDeleted;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
@@ -11,8 +13,6 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
-import io.kintsugi.contract.catalog.CatalogContract.FindObject;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -35,18 +35,6 @@ import org.jspecify.annotations.Nullable;
 /// to add and the keys that need a new current version. Each entry sees the effects of the earlier
 /// ones.
 public final class DeletePlan {
-  /// The change log payload for a new delete marker.
-  ///
-  /// @param nullVersion whether it was added while versioning was suspended
-  /// @param deletedVersionIds the versions it overwrote
-  public record DeleteMarkerAdded(
-      String bucket,
-      String key,
-      String versionId,
-      Instant created,
-      boolean nullVersion,
-      @JsonProperty("died") List<String> deletedVersionIds) {}
-
   private static final class KeyState {
     @Nullable VersionRef head;
     @Nullable VersionRef noncurrentNull;
@@ -169,7 +157,7 @@ public final class DeletePlan {
     if (target != null) {
       var id = target.versionId();
       sequencer.addChange(
-          ChangeKind.OBJECT_DELETED, new FindObject(bucketName, request.key(), SqlIds.hex(id)));
+          ChangeKind.OBJECT_DELETED, new VersionDeleted(bucketName, request.key(), SqlIds.hex(id)));
       sequencer.deleteVersion(id);
       deleted.add(id);
       if (target.etag() == null) {

@@ -4,8 +4,9 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -16,10 +17,10 @@ import io.kintsugi.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.checksum.MultipartChecksum;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.ObjectChecksum;
@@ -80,22 +81,6 @@ public final class MultipartCompleter {
     this.retentionCap = retentionCap;
     this.db = db;
     this.env = env;
-  }
-
-  /// The change log payload for a completed upload.
-  ///
-  /// @param nullVersion whether it was completed while versioning was off
-  /// @param deletedVersionIds the versions it overwrote
-  public record UploadCompleted(
-      String bucket,
-      String key,
-      String uploadId,
-      String versionId,
-      ObjectInfo info,
-      List<CompletedPart> parts,
-      @Nullable Boolean nullVersion,
-      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {
-    public record CompletedPart(int number, String partId) {}
   }
 
   /// A completion request with the state read under its locks.
@@ -367,7 +352,7 @@ public final class MultipartCompleter {
             request.key(),
             request.uploadId(),
             SqlIds.hex(newVersion.versionId()),
-            newVersion.info(),
+            StoredObjectMapper.toStored(newVersion.info()),
             locked.parts().stream()
                 .map(part ->
                     new UploadCompleted.CompletedPart(part.number(), SqlIds.hex(part.partId())))

@@ -1,6 +1,9 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadAborted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCreated;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -8,6 +11,7 @@ import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
@@ -21,7 +25,6 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.PartChecksums;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -124,7 +127,18 @@ public final class MultipartUploadRepository {
             })
             .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
             .map(rows -> toUpload(rows.iterator().next()))
-            .compose(upload -> ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_CREATED, upload)));
+            .compose(upload ->
+                ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_CREATED, toChange(upload))
+                    .map(upload)));
+  }
+
+  private static UploadCreated toChange(Upload upload) {
+    return new UploadCreated(
+        upload.uploadId(),
+        upload.bucket(),
+        upload.key(),
+        StoredObjectMapper.toStored(upload.info()),
+        upload.created());
   }
 
   public Future<Upload> find(FindUpload request) {
@@ -265,7 +279,8 @@ public final class MultipartUploadRepository {
         .compose(part ->
             Future.all(segments.insert(tx), missed.insert(tx))
                 .compose(_ -> {
-                  sequencer.addChange(ChangeKind.PART_COMMITTED, request);
+                  sequencer.addChange(
+                      ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
                   sequencer.countPart(bucketId, request.sizeBytes());
                   sequencer.markDataWritten();
                   return sequencer.append(tx);
@@ -324,7 +339,9 @@ public final class MultipartUploadRepository {
   private static Future<EmptyResponse> abortLocked(
       SqlConnection tx, UUID uploadId, AbortUpload request) {
     var sequencer = new ChangeSequencer();
-    sequencer.addChange(ChangeKind.UPLOAD_ABORTED, request);
+    sequencer.addChange(
+        ChangeKind.UPLOAD_ABORTED,
+        new UploadAborted(request.bucket(), request.key(), request.uploadId()));
     return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
         .compose(_ -> removeParts(tx, sequencer, uploadId))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
@@ -383,7 +400,8 @@ public final class MultipartUploadRepository {
       var id = row.getUUID("upload_id");
       ids.add(id);
       sequencer.addChange(
-          ChangeKind.UPLOAD_ABORTED, new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
+          ChangeKind.UPLOAD_ABORTED,
+          new UploadAborted(bucket, row.getString("key"), SqlIds.hex(id)));
     }
     return deleteParts(
             tx, sequencer, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new))

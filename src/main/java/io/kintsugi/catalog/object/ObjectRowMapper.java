@@ -13,6 +13,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.vertx.core.Future;
@@ -117,7 +118,7 @@ public final class ObjectRowMapper {
                       VersioningMode.fromStatus(row.getString(2)),
                       row.getString(3) == null
                           ? null
-                          : ObjectLockConfiguration.parse(row.getString(3)),
+                          : StoredPolicyCodec.decodeObjectLock(row.getString(3)),
                       row.getOffsetDateTime(4).toInstant(),
                       row.getOffsetDateTime(5).toInstant())));
           return buckets;

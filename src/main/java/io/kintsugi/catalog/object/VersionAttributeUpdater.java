@@ -1,6 +1,8 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -9,20 +11,14 @@ import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.Map;
 import java.util.stream.Stream;
 
 /// Changes the attributes of an object version under the lock of its key.
 public final class VersionAttributeUpdater {
-  /// The change log payload, with all attributes that the version has afterwards.
-  public record AttributesSet(
-      String bucket, String key, String versionId, Map<String, String> attributes) {}
-
   private final Database db;
   private final RetentionCap retentionCap;
   private final ObjectLockClock lockClock;

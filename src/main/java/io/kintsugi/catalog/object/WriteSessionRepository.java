@@ -1,7 +1,8 @@
 package io.kintsugi.catalog.object;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.SessionAdvanced;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -12,7 +13,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureReason;
@@ -53,11 +53,6 @@ public final class WriteSessionRepository {
   public static final String PURGE_REJECTED_WRITES =
       "DELETE FROM refused_write WHERE write_id >= ($1 || repeat('0', 16))::uuid"
           + " AND write_id < ($1 || lpad(to_hex($2::bigint), 16, '0'))::uuid";
-
-  /// The change log payload that tells a rebuild which writes can no longer be committed: those
-  /// below the low watermark, or all if the session is closed.
-  public record SessionAdvanced(
-      String sessionId, @JsonProperty("lowWater") long lowWatermark, boolean closed) {}
 
   private final Database db;
   private final KeyedSerialExecutor commitQueue;

@@ -3,8 +3,9 @@ package io.kintsugi.catalog.origin;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
@@ -20,7 +21,6 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.DrainState;
@@ -280,12 +280,6 @@ public final class DrainRepository {
     return new DrainList(drains);
   }
 
-  /// The change log payload for a drain; a null `state` deletes it.
-  public record DrainSaved(
-      String originId,
-      @Nullable DrainState state,
-      @JsonProperty("towards") @Nullable String targetOriginId) {}
-
   public Future<DrainList> save(SaveDrain request) {
     var state = request.state();
     if (state == DrainState.NONE || state == DrainState.DRAINED || state == DrainState.BLOCKED) {
@@ -297,7 +291,11 @@ public final class DrainRepository {
             : HealCause.DRAIN;
     return db.inTransaction(
             tx -> {
-              var saved = new DrainSaved(request.originId(), state, request.targetOriginId());
+              var saved =
+                  new DrainSaved(
+                      request.originId(),
+                      state == null ? null : state.label(),
+                      request.targetOriginId());
               return apply(tx, saved, null)
                   .compose(_ ->
                       state == DrainState.RUNNING
@@ -324,7 +322,7 @@ public final class DrainRepository {
                 + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE"
                 + " d.moved_bytes END",
             saved.originId(),
-            saved.state().label(),
+            saved.state(),
             saved.targetOriginId(),
             at);
   }

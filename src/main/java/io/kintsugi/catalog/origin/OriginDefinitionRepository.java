@@ -1,11 +1,16 @@
 package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
+import io.kintsugi.catalog.changelog.format.OriginChanges.StoredOriginDefinition;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.federation.TreeRepository;
+import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
@@ -15,7 +20,6 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
@@ -75,7 +79,8 @@ public final class OriginDefinitionRepository {
   }
 
   private static OriginDefinition toDefinition(Row row) {
-    return JsonCodec.decode(row.getString(0), OriginDefinition.class);
+    return StoredOriginMapper.fromStored(
+        JsonCodec.decode(row.getString(0), StoredOriginDefinition.class));
   }
 
   public Future<DefinitionRow> save(SaveDefinition request) {
@@ -97,7 +102,7 @@ public final class OriginDefinitionRepository {
   private static Future<DefinitionRow> saveOne(
       SqlConnection tx, ChangeSequencer sequencer, SaveDefinition request) {
     var id = request.definition().id();
-    var json = JsonCodec.encodeToString(request.definition());
+    var json = JsonCodec.encodeToString(StoredOriginMapper.toStored(request.definition()));
     SqlIds.requireStorableJson("definition", json);
     return Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
         .compose(rows -> {
@@ -114,7 +119,7 @@ public final class OriginDefinitionRepository {
             return findAlreadySaved(tx, request);
           }
           var saved = new DefinitionRow(request.definition(), null, version(rows));
-          sequencer.addChange(ChangeKind.ORIGIN_DEFINED, saved);
+          sequencer.addChange(ChangeKind.ORIGIN_DEFINED, StoredOriginMapper.toStored(saved));
           return saveSecrets(tx, request).map(_ -> saved);
         });
   }
@@ -154,7 +159,7 @@ public final class OriginDefinitionRepository {
                 + " AND definition = $3::text::jsonb",
             id,
             request.expectedVersion() + 1,
-            JsonCodec.encodeToString(request.definition()))
+            JsonCodec.encodeToString(StoredOriginMapper.toStored(request.definition())))
         .map(rows -> {
           if (rows.size() == 0) {
             throw CatalogErrors.conflict(
@@ -180,7 +185,7 @@ public final class OriginDefinitionRepository {
             wrapped);
   }
 
-  public static Future<?> replay(SqlConnection tx, DefinitionRow row) {
+  public static Future<?> replay(SqlConnection tx, OriginDefined row) {
     return Database.run(
         tx,
         "INSERT INTO origin_definition (origin_id, definition, version)"
@@ -216,7 +221,7 @@ public final class OriginDefinitionRepository {
                             "Drain the origin first, or use --force (REST: force=true) if its data"
                                 + " is lost."));
               }
-              var removed = new OriginOutageRepository.OriginChange(id);
+              var removed = new OriginReference(id);
               return drop(tx, removed)
                   .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_DROPPED, removed))
                   .map(_ -> new OriginDropped(segments));
@@ -241,7 +246,7 @@ public final class OriginDefinitionRepository {
         });
   }
 
-  public static Future<?> drop(SqlConnection tx, OriginOutageRepository.OriginChange removed) {
+  public static Future<?> drop(SqlConnection tx, OriginReference removed) {
     return Database.run(tx, REMOVE_ORIGIN, removed.originId());
   }
 }

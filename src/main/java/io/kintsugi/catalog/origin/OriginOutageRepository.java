@@ -5,6 +5,9 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.OriginChanges.LostMarkSet;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
@@ -16,7 +19,6 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.NeededOrigins;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.catalog.CatalogOutageContract.OutageList;
 import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -109,7 +111,7 @@ public final class OriginOutageRepository {
     var sequencer = new ChangeSequencer();
     for (var row : endedOutages) {
       if (row.getBoolean(1)) {
-        sequencer.addChange(ChangeKind.ORIGIN_RECOVERED, new OriginChange(row.getString(0)));
+        sequencer.addChange(ChangeKind.ORIGIN_RECOVERED, new OriginReference(row.getString(0)));
       }
     }
     return Database.run(tx, LIST)
@@ -120,29 +122,26 @@ public final class OriginOutageRepository {
                 : sequencer.append(tx).map(outages));
   }
 
-  /// The payload of change log entries that only identify an origin.
-  public record OriginChange(String originId) {}
-
   public Future<OutageList> markLost(MarkLost request) {
     SqlIds.requireText("origin", request.originId());
+    var change = new LostMarkSet(request.originId(), request.lost(), request.at());
     return db.inTransaction(tx ->
-        markLost(tx, request)
+        markLost(tx, change)
             .compose(_ -> Database.run(tx, LIST))
             .map(OriginOutageRepository::toOutages)
             .compose(outages ->
-                ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_LOST_MARK_SET, request)
+                ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_LOST_MARK_SET, change)
                     .map(outages)));
   }
 
-  public static Future<?> markLost(SqlClient client, MarkLost request) {
-    if (!request.lost()) {
-      return Database.run(client, UNMARK_LOST, request.originId());
+  public static Future<?> markLost(SqlClient client, LostMarkSet change) {
+    if (!change.lost()) {
+      return Database.run(client, UNMARK_LOST, change.originId());
     }
-    return Database.run(
-        client, MARK_LOST, request.originId(), request.at().atOffset(ZoneOffset.UTC));
+    return Database.run(client, MARK_LOST, change.originId(), change.at().atOffset(ZoneOffset.UTC));
   }
 
-  public static Future<?> deleteOutage(SqlClient client, OriginChange origin) {
+  public static Future<?> deleteOutage(SqlClient client, OriginReference origin) {
     return Database.run(
         client, "DELETE FROM origin_outage WHERE origin_id = $1", origin.originId());
   }

@@ -2,17 +2,18 @@ package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
+import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
@@ -203,7 +204,10 @@ public final class OriginRepository {
           }
           var saved = toOrigin(rows.iterator().next());
           return resetSafeModeIfReplaced(tx, request)
-              .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_SAVED, saved));
+              .compose(_ ->
+                  ChangeSequencer.appendOne(
+                      tx, ChangeKind.ORIGIN_SAVED, StoredOriginMapper.toStored(saved)))
+              .map(saved);
         });
   }
 

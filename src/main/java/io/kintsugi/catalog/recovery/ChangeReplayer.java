@@ -5,10 +5,38 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
-import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.changelog.JournaledTables;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDeleted;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDocumentSet;
+import io.kintsugi.catalog.changelog.format.BucketChanges.BucketSaved;
+import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
+import io.kintsugi.catalog.changelog.format.BucketChanges.StoredQuota;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.PartCommitted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.SessionAdvanced;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadAborted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCreated;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.VersionDeleted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.WritesRejected;
+import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
+import io.kintsugi.catalog.changelog.format.OriginChanges.LostMarkSet;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginSaved;
 import io.kintsugi.catalog.changelog.format.RowChanged;
+import io.kintsugi.catalog.changelog.format.ShardChanges.CopiesTrimmed;
+import io.kintsugi.catalog.changelog.format.ShardChanges.LocationsMoved;
+import io.kintsugi.catalog.changelog.format.ShardChanges.SegmentRestriped;
+import io.kintsugi.catalog.changelog.format.TreeChanges.IntentCompleted;
+import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -20,7 +48,6 @@ import io.kintsugi.catalog.heal.ExcessReplicaRepository;
 import io.kintsugi.catalog.heal.RestripeRepository;
 import io.kintsugi.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.catalog.object.CommitTransaction;
-import io.kintsugi.catalog.object.DeletePlan;
 import io.kintsugi.catalog.object.MultipartCompleter;
 import io.kintsugi.catalog.object.ObjectDeleter;
 import io.kintsugi.catalog.object.VersionAttributeUpdater;
@@ -30,24 +57,7 @@ import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.catalog.retention.RetentionPolicyRepository;
-import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
-import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.catalog.CatalogContract.FindObject;
-import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
-import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
-import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
-import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
-import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
-import io.kintsugi.contract.catalog.ChangeKind;
-import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -100,7 +110,7 @@ public final class ChangeReplayer {
     Future<Void> chain = Future.succeededFuture();
     boolean dataWritten = false;
     for (var batch : toBatches(changes)) {
-      var kind = ChangeKind.of(batch.getFirst());
+      var kind = ChangeKind.of(batch.getFirst().kind());
       dataWritten |= kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED;
       chain =
           chain.compose(_ ->
@@ -117,12 +127,12 @@ public final class ChangeReplayer {
     var batches = new ArrayList<List<Change>>();
     Set<String> keys = new HashSet<>();
     for (var change : changes) {
-      boolean isCommit = ChangeKind.of(change) == ChangeKind.OBJECT_COMMITTED;
+      boolean isCommit = ChangeKind.of(change.kind()) == ChangeKind.OBJECT_COMMITTED;
       var key = isCommit ? objectKey(change) : "";
       boolean fitsBatch =
           isCommit
               && !batches.isEmpty()
-              && ChangeKind.of(batches.getLast().getFirst()) == ChangeKind.OBJECT_COMMITTED
+              && ChangeKind.of(batches.getLast().getFirst().kind()) == ChangeKind.OBJECT_COMMITTED
               && !keys.contains(key);
       if (!fitsBatch) {
         batches.add(new ArrayList<>());
@@ -135,7 +145,7 @@ public final class ChangeReplayer {
   }
 
   private static String objectKey(Change change) {
-    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.ObjectCommitted.class);
+    var entry = JsonCodec.decode(change.bodyJson(), ObjectCommitted.class);
     return entry.bucket() + "/" + entry.key();
   }
 
@@ -165,61 +175,51 @@ public final class ChangeReplayer {
   }
 
   private Future<?> applyOne(Change change) {
-    return switch (ChangeKind.of(change)) {
-      case BUCKET_CREATED -> createBucket(decode(change, BucketRepository.BucketChange.class));
-      case BUCKET_UPDATED -> updateBucket(decode(change, BucketRepository.BucketChange.class));
-      case BUCKET_DELETED -> deleteBucket(decode(change, DeleteBucket.class).name());
-      case DELETE_MARKER_ADDED ->
-          addDeleteMarker(change, decode(change, DeletePlan.DeleteMarkerAdded.class));
-      case OBJECT_DELETED -> deleteVersion(change, decode(change, FindObject.class));
-      case UPLOAD_CREATED -> createUpload(decode(change, Upload.class));
+    return switch (ChangeKind.of(change.kind())) {
+      case BUCKET_CREATED -> createBucket(decode(change, BucketSaved.class));
+      case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
+      case BUCKET_DELETED -> deleteBucket(decode(change, BucketDeleted.class).name());
+      case DELETE_MARKER_ADDED -> addDeleteMarker(change, decode(change, DeleteMarkerAdded.class));
+      case OBJECT_DELETED -> deleteVersion(change, decode(change, VersionDeleted.class));
+      case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
       case PART_COMMITTED ->
-          new UploadReplayer(tx, change).commitPart(decode(change, CommitPart.class));
+          new UploadReplayer(tx, change).commitPart(decode(change, PartCommitted.class));
       case UPLOAD_COMPLETED ->
-          new UploadReplayer(tx, change)
-              .complete(decode(change, MultipartCompleter.UploadCompleted.class));
+          new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));
       case UPLOAD_ABORTED ->
-          new UploadReplayer(tx, change).abort(decode(change, AbortUpload.class));
+          new UploadReplayer(tx, change).abort(decode(change, UploadAborted.class));
       case WRITES_REJECTED ->
-          CommitTransaction.recordRejected(
-              tx, decode(change, CommitTransaction.WritesRejected.class).versionIds());
-      case SESSION_ADVANCED ->
-          advanceSession(change, decode(change, WriteSessionRepository.SessionAdvanced.class));
-      case SHARDS_MOVED -> ShardLocationUpdater.replay(tx, decode(change, MoveShards.class));
-      case SHARDS_TRIMMED -> ExcessReplicaRepository.replay(tx, decode(change, TrimShards.class));
+          CommitTransaction.recordRejected(tx, decode(change, WritesRejected.class).versionIds());
+      case SESSION_ADVANCED -> advanceSession(change, decode(change, SessionAdvanced.class));
+      case SHARDS_MOVED -> ShardLocationUpdater.replay(tx, decode(change, LocationsMoved.class));
+      case SHARDS_TRIMMED ->
+          ExcessReplicaRepository.replay(tx, decode(change, CopiesTrimmed.class));
       case SEGMENT_RESTRIPED ->
-          RestripeRepository.replay(
-              tx, decode(change, RestripeRepository.SegmentRestriped.class), timeOf(change));
+          RestripeRepository.replay(tx, decode(change, SegmentRestriped.class), timeOf(change));
       case ORIGIN_LOST_MARK_SET ->
-          OriginOutageRepository.markLost(tx, decode(change, MarkLost.class));
+          OriginOutageRepository.markLost(tx, decode(change, LostMarkSet.class));
       case ORIGIN_RECOVERED ->
-          OriginOutageRepository.deleteOutage(
-              tx, decode(change, OriginOutageRepository.OriginChange.class));
-      case ORIGIN_SAVED -> saveOrigin(change, decode(change, OriginRow.class));
+          OriginOutageRepository.deleteOutage(tx, decode(change, OriginReference.class));
+      case ORIGIN_SAVED -> saveOrigin(change, decode(change, OriginSaved.class));
       case ORIGIN_DEFINED ->
-          OriginDefinitionRepository.replay(tx, decode(change, DefinitionRow.class));
+          OriginDefinitionRepository.replay(tx, decode(change, OriginDefined.class));
       case ORIGIN_DROPPED ->
-          OriginDefinitionRepository.drop(
-              tx, decode(change, OriginOutageRepository.OriginChange.class));
+          OriginDefinitionRepository.drop(tx, decode(change, OriginReference.class));
       case DRAIN_SAVED ->
-          DrainRepository.apply(
-              tx, decode(change, DrainRepository.DrainSaved.class), timeOf(change));
-      case TREE_SAVED -> TreeRepository.replay(tx, decode(change, Tree.class));
-      case TREE_DROPPED -> TreeRepository.drop(tx, decode(change, DropTree.class));
+          DrainRepository.apply(tx, decode(change, DrainSaved.class), timeOf(change));
+      case TREE_SAVED -> TreeRepository.replay(tx, decode(change, TreeSaved.class));
+      case TREE_DROPPED -> TreeRepository.drop(tx, decode(change, TreeDropped.class));
       case TREE_OBJECT_SAVED ->
-          TreeObjectRepository.replay(
-              tx, decode(change, TreeObjectRepository.TreeObjectSaved.class));
+          TreeObjectRepository.replay(tx, decode(change, TreeObjectSaved.class));
       case WRITE_INTENT_RETAINED ->
-          WriteIntentRepository.replay(tx, decode(change, WriteIntent.class));
+          WriteIntentRepository.replay(tx, decode(change, IntentRetained.class));
       case WRITE_INTENT_COMPLETED ->
-          WriteIntentRepository.replayCompletion(
-              tx, decode(change, WriteIntentRepository.IntentCompleted.class));
-      case POLICY_SAVED -> savePolicy(decode(change, PolicyRow.class));
+          WriteIntentRepository.replayCompletion(tx, decode(change, IntentCompleted.class));
+      case POLICY_SAVED -> savePolicy(decode(change, PolicySaved.class));
       case BUCKET_DOCUMENT_SET ->
-          BucketDocumentRepository.apply(tx, decode(change, SetBucketDocument.class));
+          BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
       case VERSION_ATTRIBUTES_SET ->
-          VersionAttributeUpdater.apply(
-              tx, decode(change, VersionAttributeUpdater.AttributesSet.class));
+          VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
       case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
       case ROW_CHANGED -> JournaledTables.apply(tx, List.of(decode(change, RowChanged.class)));
       case UNKNOWN ->
@@ -242,7 +242,7 @@ public final class ChangeReplayer {
     return Database.run(tx, sql, values);
   }
 
-  private Future<?> createBucket(BucketRepository.BucketChange bucket) {
+  private Future<?> createBucket(BucketSaved bucket) {
     return run(
             "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
                 + " versioning)"
@@ -251,7 +251,7 @@ public final class ChangeReplayer {
             bucket.layout().k(),
             bucket.layout().m(),
             bucket.bucketClass(),
-            bucket.strategy().label(),
+            bucket.strategy(),
             bucket.onShortage(),
             bucket.region(),
             bucket.created().atOffset(ZoneOffset.UTC),
@@ -266,8 +266,8 @@ public final class ChangeReplayer {
         .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
   }
 
-  private Future<?> updateBucket(BucketRepository.BucketChange bucket) {
-    var quota = Objects.requireNonNullElse(bucket.quota(), BucketQuota.NONE);
+  private Future<?> updateBucket(BucketSaved bucket) {
+    var quota = Objects.requireNonNullElse(bucket.quota(), new StoredQuota(null, null));
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
             + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10 WHERE name = $1",
@@ -275,7 +275,7 @@ public final class ChangeReplayer {
         bucket.layout().k(),
         bucket.layout().m(),
         bucket.bucketClass(),
-        bucket.strategy().label(),
+        bucket.strategy(),
         bucket.onShortage(),
         bucket.version(),
         bucket.versioning(),
@@ -283,7 +283,7 @@ public final class ChangeReplayer {
         quota.maxObjects());
   }
 
-  private Future<?> addDeleteMarker(Change change, DeletePlan.DeleteMarkerAdded marker) {
+  private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created());
     return new VersionReplayer()
         .add(
@@ -302,8 +302,8 @@ public final class ChangeReplayer {
   }
 
   /// If the version was current, promotes the newest remaining version of its key.
-  private Future<?> deleteVersion(Change change, FindObject object) {
-    var versionId = SqlIds.uuid(String.valueOf(object.versionId()));
+  private Future<?> deleteVersion(Change change, VersionDeleted object) {
+    var versionId = SqlIds.uuid(object.versionId());
     return run(
             "UPDATE version SET deleted_seq = $2, noncurrent = false WHERE version_id = $1",
             versionId,
@@ -331,7 +331,7 @@ public final class ChangeReplayer {
                     new UUID[] {versionId}));
   }
 
-  private Future<?> createUpload(Upload upload) {
+  private Future<?> createUpload(UploadCreated upload) {
     return run(
         "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created,"
             + " attributes)"
@@ -347,7 +347,7 @@ public final class ChangeReplayer {
         ChangeSequencer.toSortedJson(upload.info().attributes()));
   }
 
-  private Future<?> advanceSession(Change change, WriteSessionRepository.SessionAdvanced session) {
+  private Future<?> advanceSession(Change change, SessionAdvanced session) {
     return run(
             "INSERT INTO write_session (session_id, holder, low_watermark, lease_until, closed)"
                 + " VALUES ($1, 'before the rebuild', $2, $3::timestamptz,"
@@ -366,7 +366,7 @@ public final class ChangeReplayer {
                 session.lowWatermark()));
   }
 
-  private Future<?> saveOrigin(Change change, OriginRow origin) {
+  private Future<?> saveOrigin(Change change, OriginSaved origin) {
     return run(RESET_SAFE_MODE_IF_REPLACED, origin.originId(), origin.incarnation(), timeOf(change))
         .compose(_ ->
             run(
@@ -374,14 +374,14 @@ public final class ChangeReplayer {
                     + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id) DO UPDATE"
                     + " SET kind = $2, path = $3, state = $4, incarnation = $5",
                 origin.originId(),
-                origin.kind().label(),
+                origin.kind(),
                 origin.path(),
-                origin.state().label(),
+                origin.state(),
                 origin.incarnation(),
                 origin.created().atOffset(ZoneOffset.UTC)));
   }
 
-  private Future<?> savePolicy(PolicyRow policy) {
+  private Future<?> savePolicy(PolicySaved policy) {
     return run(
         "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3)"
             + " ON CONFLICT (name) DO UPDATE SET json = $2, version = $3",

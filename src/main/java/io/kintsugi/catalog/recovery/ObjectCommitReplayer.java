@@ -1,9 +1,10 @@
 package io.kintsugi.catalog.recovery;
 
+import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.object.CommitTransaction;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -23,21 +24,22 @@ final class ObjectCommitReplayer {
   }
 
   private void add(Change change) {
-    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.ObjectCommitted.class);
+    var entry = JsonCodec.decode(change.bodyJson(), ObjectCommitted.class);
     versions.add(
         change,
         new ReplayedVersion(
             entry.bucket(),
             entry.key(),
             entry.versionId(),
-            entry.info(),
+            StoredObjectMapper.fromStored(entry.info()),
             entry.segments().size(),
             List.of(),
             false,
             entry.nullVersion(),
             entry.deletedVersionIds()));
-    segments.add(SqlIds.uuid(entry.versionId()), entry.segments());
-    times.add(entry.segments(), ChangeReplayer.timeOf(change));
+    var added = StoredObjectMapper.fromStored(entry.segments());
+    segments.add(SqlIds.uuid(entry.versionId()), added);
+    times.add(added, ChangeReplayer.timeOf(change));
   }
 
   Future<Void> apply() {

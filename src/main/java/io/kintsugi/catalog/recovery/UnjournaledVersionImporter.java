@@ -1,18 +1,19 @@
 package io.kintsugi.catalog.recovery;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
-import io.kintsugi.catalog.object.CommitTransaction.ObjectCommitted;
 import io.kintsugi.catalog.object.ObjectLockDecision;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.catalog.object.VersioningMode;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -120,9 +121,10 @@ final class UnjournaledVersionImporter {
         version.bucket(),
         version.key(),
         version.versionId(),
-        ObjectLockDecision.withDefaultRetention(
-            bucket, ObjectRowMapper.truncateToMicros(version.info())),
-        version.segments(),
+        StoredObjectMapper.toStored(
+            ObjectLockDecision.withDefaultRetention(
+                bucket, ObjectRowMapper.truncateToMicros(version.info()))),
+        StoredObjectMapper.toStored(version.segments()),
         transition.nullVersion(),
         transition.deleted().stream().map(SqlIds::hex).toList());
   }

@@ -4,19 +4,20 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 
+import io.kintsugi.catalog.changelog.format.ObjectChanges.PartCommitted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadAborted;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.MultipartCompleter;
-import io.kintsugi.catalog.object.MultipartCompleter.UploadCompleted;
 import io.kintsugi.catalog.object.MultipartPartValidator;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.core.FailureReason;
@@ -62,14 +63,15 @@ final class UploadReplayer {
     return Database.run(tx, sql, values);
   }
 
-  Future<?> commitPart(CommitPart part) {
+  Future<?> commitPart(PartCommitted part) {
     var uploadId = SqlIds.uuid(part.uploadId());
     var partId = SqlIds.uuid(part.segments().getFirst().writeId());
     var at = ChangeReplayer.timeOf(change);
     var segments = new SegmentRowMapper();
-    segments.add(partId, part.segments());
+    var added = StoredObjectMapper.fromStored(part.segments());
+    segments.add(partId, added);
     var times = new SegmentCommitTimes();
-    times.add(part.segments(), at);
+    times.add(added, at);
     return run(DELETE_REPLACED_PART, uploadId, part.number(), at)
         .compose(_ ->
             run(
@@ -82,13 +84,13 @@ final class UploadReplayer {
                 part.etag(),
                 part.segments().size(),
                 at,
-                BodyChecksum.encode(part.checksum())))
+                BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum()))))
         .compose(_ -> segments.insert(tx))
         .compose(_ -> times.apply(tx));
   }
 
-  Future<?> abort(AbortUpload request) {
-    var uploadId = SqlIds.uuid(request.uploadId());
+  Future<?> abort(UploadAborted body) {
+    var uploadId = SqlIds.uuid(body.uploadId());
     return run("UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
         .compose(_ -> run(DELETE_PARTS, uploadId, new UUID[0], ChangeReplayer.timeOf(change)));
   }
@@ -124,6 +126,7 @@ final class UploadReplayer {
 
   private Future<?> complete(UploadCompleted body, UUID uploadId, List<StoredPart> parts) {
     var versionId = SqlIds.uuid(body.versionId());
+    var info = StoredObjectMapper.fromStored(body.info());
     var at = ChangeReplayer.timeOf(change);
     var partPositions = new UnnestParameters(ID, INT, LONG);
     var partRefs = new ArrayList<PartRef>();
@@ -134,14 +137,14 @@ final class UploadReplayer {
       partPositions.add(part.partId(), ordinal, offset);
       partRefs.add(new PartRef(body.parts().get(i).number(), part.etag()));
       ordinal += part.segments();
-      offset += EncryptionMetadata.storedBytes(body.info().headers(), part.sizeBytes());
+      offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
     }
     var version =
         new ReplayedVersion(
             body.bucket(),
             body.key(),
             body.versionId(),
-            body.info(),
+            info,
             ordinal,
             parts.stream().map(StoredPart::sizeBytes).toList(),
             false,
@@ -164,6 +167,6 @@ final class UploadReplayer {
                 versionId,
                 MultipartPartValidator.formatPartList(partRefs),
                 MultipartCompleter.checksumsToKeep(
-                    body.info(), parts.stream().map(StoredPart::checksum))));
+                    info, parts.stream().map(StoredPart::checksum))));
   }
 }

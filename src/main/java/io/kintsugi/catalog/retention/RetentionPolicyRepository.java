@@ -3,20 +3,20 @@ package io.kintsugi.catalog.retention;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRowMapper;
-import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
-import io.kintsugi.contract.catalog.ChangeKind;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.RetentionBuckets;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -67,8 +67,8 @@ public final class RetentionPolicyRepository {
           .compose(current -> {
             var next = apply(current, change);
             var row =
-                new PolicyRow(
-                    rowName(change.bucket()), JsonCodec.encodeToString(next), next.version());
+                new PolicySaved(
+                    rowName(change.bucket()), StoredPolicyCodec.encode(next), next.version());
             return Database.run(tx, SAVE, row.name(), row.json(), row.version())
                 .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.POLICY_SAVED, row))
                 .map(_ -> next);
@@ -92,7 +92,7 @@ public final class RetentionPolicyRepository {
         .map(rows ->
             rows.size() == 0
                 ? RetentionPolicy.DEFAULT
-                : JsonCodec.decode(rows.iterator().next().getString(0), RetentionPolicy.class));
+                : StoredPolicyCodec.decodeRetentionPolicy(rows.iterator().next().getString(0)));
   }
 
   static Future<List<RetentionRule>> loadEffectiveRules(SqlConnection tx, String bucket) {

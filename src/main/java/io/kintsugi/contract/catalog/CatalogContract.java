@@ -1,6 +1,5 @@
 package io.kintsugi.contract.catalog;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.model.BucketQuota;
@@ -341,10 +340,7 @@ public final class CatalogContract {
   /// @param range null for the entire object. In an encrypted object it may count plaintext or
   ///   stored bytes, because the segments for both are returned.
   public record FindObject(
-      String bucket,
-      String key,
-      @Nullable String versionId,
-      @JsonProperty("wanted") @Nullable ByteRange range) {
+      String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {
     public FindObject(String bucket, String key, @Nullable String versionId) {
       this(bucket, key, versionId, null);
     }

@@ -170,7 +170,7 @@ public final class CatalogJournalContract {
   /// One entry of the change log.
   ///
   /// @param seq the sequence number, which follows commit order
-  /// @param kind the stored name of a [ChangeKind]; a string, so that unknown kinds are preserved
+  /// @param kind the stored name of a `ChangeKind`; a string, so that unknown kinds are preserved
   /// @param at the start time of the transaction
   /// @param bodyJson the payload, whose schema depends on `kind`
   public record Change(long seq, String kind, Instant at, String bodyJson) {}

@@ -5,8 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The limits on a bucket's [BucketUsage]. Each is positive, or null if there is none. The field
-/// names are part of the journal format.
+/// The limits on a bucket's [BucketUsage]. Each is positive, or null if there is none.
 public record BucketQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {
   public static final BucketQuota NONE = new BucketQuota(null, null);
 

@@ -1,12 +1,11 @@
 package io.kintsugi.contract.model;
 
-import io.kintsugi.core.JsonCodec;
 import java.time.Instant;
 import java.time.Period;
 import java.time.ZoneOffset;
 import org.jspecify.annotations.Nullable;
 
-/// The Object Lock document of a bucket, stored as JSON. Its presence enables Object Lock.
+/// The Object Lock document of a bucket. Its presence enables Object Lock.
 ///
 /// @param defaultRetention applies to each new version that has no retention of its own
 public record ObjectLockConfiguration(@Nullable DefaultRetention defaultRetention) {
@@ -16,13 +15,5 @@ public record ObjectLockConfiguration(@Nullable DefaultRetention defaultRetentio
       return new ObjectRetention(
           mode, start.atOffset(ZoneOffset.UTC).plus(Period.of(years, 0, days)).toInstant());
     }
-  }
-
-  public static ObjectLockConfiguration parse(String document) {
-    return JsonCodec.decode(document, ObjectLockConfiguration.class);
-  }
-
-  public String toDocument() {
-    return JsonCodec.encodeToString(this);
   }
 }

@@ -1,7 +1,5 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import java.util.List;
 
 /// A contiguous range of an object version, and the unit of erasure coding, placement, scanning and
@@ -27,10 +25,8 @@ public record Segment(
     List<String> shardSha256,
     long shardBytes,
     List<ShardLocation> locations,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) int format) {
+    int format) {
   public Segment {
-    // Journal entries for segments of format 1 may lack the field.
-    format = format == 0 ? 1 : format;
     shardSha256 = List.copyOf(shardSha256);
     locations = List.copyOf(locations);
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.JournalContract.RebuildPhase;
 import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.JournalContract.RebuildView;
@@ -199,6 +200,7 @@ public final class CatalogRebuilder {
             .filter(member -> !inventory().isInPlace(member))
             .map(PoolMembership.Member::definition)
             .filter(Objects::nonNull)
+            .map(StoredOriginMapper::fromStored)
             .toList();
     return attached.addAll(definitions)
         ? attachOnPeers(definitions)

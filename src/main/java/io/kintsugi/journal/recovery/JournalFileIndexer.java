@@ -1,10 +1,10 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.JournalRecord.Decoded;
-import io.kintsugi.journal.JournalBodyCodec;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import java.util.ArrayList;
@@ -135,7 +135,7 @@ public final class JournalFileIndexer {
       return "snapshot record is out of sequence";
     }
     try {
-      var recordClusterId = JournalBodyCodec.decodeClusterId(record.body());
+      var recordClusterId = JournalBodyFormat.decodeClusterId(record.body());
       return recordClusterId.equals(clusterId)
           ? null
           : "record belongs to another cluster, " + recordClusterId;

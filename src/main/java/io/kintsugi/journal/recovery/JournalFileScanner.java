@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
@@ -8,7 +9,6 @@ import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.JournalRecord.Decoded;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.journal.JournalBodyCodec;
 import io.kintsugi.journal.SnapshotTrailer;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
@@ -67,7 +67,7 @@ final class JournalFileScanner {
           if (JournalRecord.decode(bytes, 0, bytes.length, keys)
                   instanceof Decoded.Ok(var trailer, _)
               && trailer.instanceId() == name.instanceId()
-              && JournalBodyCodec.decodeClusterId(trailer.body()).equals(clusterId)) {
+              && JournalBodyFormat.decodeClusterId(trailer.body()).equals(clusterId)) {
             indexer.accept(trailer, offset, length);
           }
           return this;

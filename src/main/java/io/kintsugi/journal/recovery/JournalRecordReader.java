@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.origin.OriginJournalContract;
@@ -30,9 +31,7 @@ final class JournalRecordReader {
   Future<List<Change>> readChanges(RecordLocation location) {
     return read(
         location,
-        record ->
-            cipher(record)
-                .decryptChanges(JournalBodyCodec.decodeEntries(record.body(), Change.class)));
+        record -> cipher(record).decryptChanges(JournalBodyCodec.decodeChanges(record.body())));
   }
 
   Future<List<SnapshotRow>> readRows(RecordLocation location) {
@@ -40,13 +39,11 @@ final class JournalRecordReader {
         location,
         record ->
             cipher(record)
-                .decryptRows(
-                    record.firstSeq(),
-                    JournalBodyCodec.decodeEntries(record.body(), SnapshotRow.class)));
+                .decryptRows(record.firstSeq(), JournalBodyCodec.decodeRows(record.body())));
   }
 
   private JournalCipher cipher(JournalRecord record) {
-    return new JournalCipher(keys, JournalBodyCodec.decodeClusterId(record.body()));
+    return new JournalCipher(keys, JournalBodyFormat.decodeClusterId(record.body()));
   }
 
   private <T> Future<List<T>> read(

@@ -1,9 +1,9 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -64,7 +64,7 @@ final class RebuildDryRunCounter {
   private void addChange(Change change) {
     changes++;
     var json = new JsonObject(change.bodyJson());
-    switch (ChangeKind.of(change)) {
+    switch (ChangeKind.of(change.kind())) {
       case BUCKET_CREATED -> buckets.add(json.getString("name"));
       case BUCKET_DELETED -> buckets.remove(json.getString("name"));
       case OBJECT_COMMITTED -> objects.add(objectHash(json));

@@ -1,12 +1,12 @@
 package io.kintsugi.journal.write;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -348,7 +348,7 @@ public final class JournalReplicator {
   /// The journal must survive as many failures as the most redundant bucket.
   private Future<?> refreshParity(List<Change> changes) {
     boolean bucketsChanged =
-        changes.stream().anyMatch(change -> ChangeKind.of(change).isBucketChange());
+        changes.stream().anyMatch(change -> ChangeKind.of(change.kind()).isBucketChange());
     return bucketsChanged
         ? env.bus()
             .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
@@ -19,7 +20,6 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.origin.config.PoolConstraints;
@@ -99,7 +99,7 @@ public final class PoolManager {
     if (row.version() == version) {
       return;
     }
-    var stored = JsonCodec.decode(row.json(), PoolConfig.class);
+    var stored = StoredPolicyCodec.decodePoolConfig(row.json());
     if (version == 0) {
       warnIfOverridden(stored, config);
     }
@@ -133,7 +133,7 @@ public final class PoolManager {
     return env.bus()
         .request(
             CatalogPolicyContract.SAVE_POLICY_ROW,
-            new SavePolicyRow(POLICY_NAME, JsonCodec.encodeToString(updated), version))
+            new SavePolicyRow(POLICY_NAME, StoredPolicyCodec.encode(updated), version))
         .map(row -> {
           applyStored(row);
           LOG.info("Pool configuration changed config={}", config);

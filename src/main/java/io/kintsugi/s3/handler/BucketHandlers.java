@@ -2,6 +2,7 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -145,7 +146,9 @@ public final class BucketHandlers {
       documents.put(BucketDocumentKind.TAGGING, TaggingHandlers.toDocument(tags));
     }
     if (enablesObjectLock(context)) {
-      documents.put(BucketDocumentKind.OBJECT_LOCK, new ObjectLockConfiguration(null).toDocument());
+      documents.put(
+          BucketDocumentKind.OBJECT_LOCK,
+          StoredPolicyCodec.encode(new ObjectLockConfiguration(null)));
     }
     return documents;
   }

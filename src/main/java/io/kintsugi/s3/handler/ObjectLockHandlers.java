@@ -1,12 +1,12 @@
 package io.kintsugi.s3.handler;
 
 import io.kintsugi.authorization.S3Action;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
-import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -42,7 +42,7 @@ public final class ObjectLockHandlers {
     }
     context
         .exchange()
-        .respond(200, ObjectLockFormat.toXml(ObjectLockConfiguration.parse(document)));
+        .respond(200, ObjectLockFormat.toXml(StoredPolicyCodec.decodeObjectLock(document)));
     return Future.succeededFuture();
   }
 
@@ -50,7 +50,8 @@ public final class ObjectLockHandlers {
     return BufferedRequestBody.readXml(env, context, ObjectLockFormat.CONFIGURATION_ROOT)
         .map(ObjectLockFormat::parseConfiguration)
         .compose(configuration ->
-            documents.put(bucket, BucketDocumentKind.OBJECT_LOCK, configuration.toDocument()))
+            documents.put(
+                bucket, BucketDocumentKind.OBJECT_LOCK, StoredPolicyCodec.encode(configuration)))
         .onSuccess(_ -> context.exchange().respond(200));
   }
 

@@ -2,12 +2,12 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.common.SigV4;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.retention.RetentionPolicy;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.ObjectLockFormat;
@@ -49,7 +49,7 @@ final class VersionStateHeaders {
             ? documents.parsed(
                 BucketDocumentKind.LIFECYCLE,
                 RetentionPolicy.class,
-                text -> JsonCodec.decode(text, RetentionPolicy.class))
+                StoredPolicyCodec::decodeRetentionPolicy)
             : null;
     if (policy == null) {
       return;

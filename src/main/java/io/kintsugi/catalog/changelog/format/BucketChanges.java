@@ -1,0 +1,42 @@
+package io.kintsugi.catalog.changelog.format;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
+import java.time.Instant;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The bodies of changes to buckets and policies.
+
+public final class BucketChanges {
+  /// A created or updated bucket.
+  ///
+  /// @param quota null if there is none, as in every created bucket
+  /// @param documents the initial documents of a created bucket, by kind
+  public record BucketSaved(
+      String name,
+      StoredLayout layout,
+      String bucketClass,
+      String strategy,
+      String onShortage,
+      @Nullable String region,
+      Instant created,
+      long version,
+      @Nullable String versioning,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredQuota quota,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
+          Map<String, String> documents) {}
+
+  public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
+
+  public record BucketDeleted(String name) {}
+
+  /// A document of a bucket or tree; a null `content` removes it.
+  public record BucketDocumentSet(String bucket, String kind, @Nullable String content) {}
+
+  /// A policy, whose `json` is one of the [PolicyDocuments].
+  public record PolicySaved(String name, String json, long version) {}
+
+  private BucketChanges() {}
+}

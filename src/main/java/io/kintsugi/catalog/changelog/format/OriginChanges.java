@@ -1,0 +1,58 @@
+package io.kintsugi.catalog.changelog.format;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import java.time.Instant;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The bodies of changes to origins.
+
+public final class OriginChanges {
+  /// The identity and state of an origin.
+  ///
+  /// @param safeModeReason ignored by a rebuild
+  public record OriginSaved(
+      String originId,
+      String kind,
+      String path,
+      String state,
+      String incarnation,
+      Instant created,
+      @JsonProperty("braked") @Nullable String safeModeReason) {}
+
+  /// A version of an origin's definition. Membership files contain it too.
+  ///
+  /// @param wrappedSecrets its credentials encrypted with the cluster key, or null
+  public record OriginDefined(
+      StoredOriginDefinition definition, @Nullable String wrappedSecrets, long version) {}
+
+  /// The configuration of an origin, which is also the column `origin_definition.definition`.
+  public record StoredOriginDefinition(
+      String id,
+      String kind,
+      Map<String, String> settings,
+      int priority,
+      String domain,
+      boolean enabled,
+      boolean readEnabled,
+      boolean writeEnabled,
+      long reserveBytes,
+      long capacityBytes,
+      double costPerGb,
+      @Nullable Long sizeThresholdBytes,
+      double weight,
+      @Nullable String role) {}
+
+  /// The body of changes that only identify an origin.
+  public record OriginReference(String originId) {}
+
+  public record LostMarkSet(String originId, boolean lost, Instant at) {}
+
+  /// The state of a drain; a null `state` deletes it.
+  public record DrainSaved(
+      String originId,
+      @Nullable String state,
+      @JsonProperty("towards") @Nullable String targetOriginId) {}
+
+  private OriginChanges() {}
+}

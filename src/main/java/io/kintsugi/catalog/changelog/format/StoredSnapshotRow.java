@@ -1,0 +1,6 @@
+package io.kintsugi.catalog.changelog.format;
+
+/// One row in a snapshot record.
+///
+/// @param rowJson an object with one member per column
+public record StoredSnapshotRow(String table, String rowJson) {}

@@ -1,0 +1,92 @@
+package io.kintsugi.catalog.changelog.format;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The bodies of changes to trees, and the JSON columns of their tables.
+
+public final class TreeChanges {
+  public record TreeSaved(
+      String name,
+      List<StoredSource> sources,
+      String conflicts,
+      Instant created,
+      long version,
+      boolean writes,
+      int replicationFactor,
+      @JsonProperty("care") @Nullable StoredMaintenance maintenance,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean partialListings) {}
+
+  /// The column `tree.definition`.
+  ///
+  /// @param replicationFactor null in definitions that predate the setting
+  /// @param maintenance null if not configured
+  public record StoredTreeDefinition(
+      List<StoredSource> sources,
+      String conflicts,
+      boolean writes,
+      @Nullable Integer replicationFactor,
+      @JsonProperty("care") @Nullable StoredMaintenance maintenance,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY)
+          boolean partialListings) {}
+
+  public record StoredSource(String originId, String path, int priority) {}
+
+  public record StoredMaintenance(String mirror, long verifyEveryMillis, long bytesPerSecond) {}
+
+  public record TreeDropped(String name) {}
+
+  /// The metadata of a file; a null `object` removes it.
+  public record TreeObjectSaved(String tree, String key, @Nullable StoredTreeObject object) {}
+
+  /// The column `tree_object.body`.
+  public record StoredTreeObject(
+      String key,
+      StoredObjectInfo info,
+      @Nullable String sha256,
+      List<Instant> modifiedTimes,
+      boolean pending) {}
+
+  /// A write or delete that has not reached all replicas. It is also the column
+  /// `tree_write_intent.prior`.
+  public record IntentRetained(
+      String id,
+      String tree,
+      String key,
+      String kind,
+      @Nullable String sha256,
+      long sizeBytes,
+      @JsonProperty("made") Instant createdAt,
+      boolean open,
+      @JsonProperty("places") List<StoredReplica> pendingReplicas,
+      @JsonProperty("before") List<StoredReplica> previousReplicas,
+      @JsonProperty("beforeMade") @Nullable Instant previousCreatedAt) {}
+
+  /// The column `tree_write_intent.pending_replicas`.
+  ///
+  /// @param node the node working on the intent, or null if there is none or it is unknown
+  /// @param object the metadata of an open write, otherwise null
+  public record StoredReplicas(
+      @JsonProperty("places") List<StoredReplica> replicas,
+      @Nullable String node,
+      @JsonProperty("life") @Nullable String processInstanceId,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredTreeObject object) {}
+
+  public record StoredReplica(
+      String originId,
+      String path,
+      @JsonProperty("seen") boolean observed,
+      @JsonProperty("stamp") @Nullable StoredFingerprint fingerprint,
+      boolean target) {}
+
+  public record StoredFingerprint(long sizeBytes, Instant modified, @Nullable String tag) {}
+
+  public record IntentCompleted(String tree, String key, String id) {}
+
+  private TreeChanges() {}
+}

@@ -1,0 +1,74 @@
+package io.kintsugi.common.stored;
+
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.catalog.changelog.format.OriginChanges.OriginSaved;
+import io.kintsugi.catalog.changelog.format.OriginChanges.StoredOriginDefinition;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.core.Pure;
+
+/// Converts origins and their definitions to and from their stored form.
+
+@Pure
+public final class StoredOriginMapper {
+  private StoredOriginMapper() {}
+
+  public static OriginSaved toStored(OriginRow row) {
+    return new OriginSaved(
+        row.originId(),
+        row.kind().label(),
+        row.path(),
+        row.state().label(),
+        row.incarnation(),
+        row.created(),
+        row.safeModeReason());
+  }
+
+  public static OriginDefined toStored(DefinitionRow row) {
+    return new OriginDefined(toStored(row.definition()), row.wrappedSecrets(), row.version());
+  }
+
+  public static DefinitionRow fromStored(OriginDefined row) {
+    return new DefinitionRow(fromStored(row.definition()), row.wrappedSecrets(), row.version());
+  }
+
+  public static StoredOriginDefinition toStored(OriginDefinition origin) {
+    return new StoredOriginDefinition(
+        origin.id(),
+        origin.kind().label(),
+        origin.settings(),
+        origin.priority(),
+        origin.domain(),
+        origin.enabled(),
+        origin.readEnabled(),
+        origin.writeEnabled(),
+        origin.reserveBytes(),
+        origin.capacityBytes(),
+        origin.costPerGb(),
+        origin.sizeThresholdBytes(),
+        origin.weight(),
+        origin.role() == null ? null : origin.role().label());
+  }
+
+  public static OriginDefinition fromStored(StoredOriginDefinition origin) {
+    return new OriginDefinition(
+        origin.id(),
+        LabeledEnum.parse(OriginKind.class, origin.kind()),
+        origin.settings(),
+        origin.priority(),
+        origin.domain(),
+        origin.enabled(),
+        origin.readEnabled(),
+        origin.writeEnabled(),
+        origin.reserveBytes(),
+        origin.capacityBytes(),
+        origin.costPerGb(),
+        origin.sizeThresholdBytes(),
+        origin.weight(),
+        origin.role() == null ? null : LabeledEnum.parse(OriginRole.class, origin.role()));
+  }
+}

@@ -1,0 +1,126 @@
+package io.kintsugi.common.stored;
+
+import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredFingerprint;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredMaintenance;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplica;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredSource;
+import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeObject;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
+import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
+import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.core.Pure;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Converts trees, their file metadata and their write intents to and from their stored form.
+
+@Pure
+public final class StoredTreeMapper {
+  private StoredTreeMapper() {}
+
+  public static StoredSource toStored(Source source) {
+    return new StoredSource(source.originId(), source.path(), source.priority());
+  }
+
+  public static Source fromStored(StoredSource source) {
+    return new Source(source.originId(), source.path(), source.priority());
+  }
+
+  public static @Nullable StoredMaintenance toStored(@Nullable MaintenancePolicy policy) {
+    return policy == null
+        ? null
+        : new StoredMaintenance(
+            policy.mirror().label(), policy.verifyEveryMillis(), policy.bytesPerSecond());
+  }
+
+  public static @Nullable MaintenancePolicy fromStored(@Nullable StoredMaintenance policy) {
+    return policy == null
+        ? null
+        : new MaintenancePolicy(
+            LabeledEnum.parse(MirrorMode.class, policy.mirror()),
+            policy.verifyEveryMillis(),
+            policy.bytesPerSecond());
+  }
+
+  public static TreeSaved toStored(Tree tree) {
+    return new TreeSaved(
+        tree.name(),
+        tree.sources().stream().map(StoredTreeMapper::toStored).toList(),
+        tree.conflicts().label(),
+        tree.created(),
+        tree.version(),
+        tree.writes(),
+        tree.replicationFactor(),
+        toStored(tree.maintenance()),
+        tree.partialListings());
+  }
+
+  public static StoredTreeObject toStored(TreeObject object) {
+    return new StoredTreeObject(
+        object.key(),
+        StoredObjectMapper.toStored(object.info()),
+        object.sha256(),
+        object.modifiedTimes(),
+        object.pending());
+  }
+
+  public static TreeObject fromStored(StoredTreeObject object) {
+    return new TreeObject(
+        object.key(),
+        StoredObjectMapper.fromStored(object.info()),
+        object.sha256(),
+        object.modifiedTimes(),
+        object.pending());
+  }
+
+  public static IntentRetained toStored(WriteIntent intent) {
+    return new IntentRetained(
+        intent.id(),
+        intent.tree(),
+        intent.key(),
+        intent.kind().label(),
+        intent.sha256(),
+        intent.sizeBytes(),
+        intent.createdAt(),
+        intent.open(),
+        toStored(intent.pendingReplicas()),
+        toStored(intent.previousReplicas()),
+        intent.previousCreatedAt());
+  }
+
+  public static List<StoredReplica> toStored(List<PendingReplica> replicas) {
+    return replicas.stream().map(StoredTreeMapper::toStored).toList();
+  }
+
+  public static List<PendingReplica> fromStored(List<StoredReplica> replicas) {
+    return replicas.stream().map(StoredTreeMapper::fromStored).toList();
+  }
+
+  private static StoredReplica toStored(PendingReplica replica) {
+    var seen = replica.fingerprint();
+    return new StoredReplica(
+        replica.originId(),
+        replica.path(),
+        replica.observed(),
+        seen == null ? null : new StoredFingerprint(seen.sizeBytes(), seen.modified(), seen.tag()),
+        replica.target());
+  }
+
+  private static PendingReplica fromStored(StoredReplica replica) {
+    var seen = replica.fingerprint();
+    return new PendingReplica(
+        replica.originId(),
+        replica.path(),
+        replica.observed(),
+        seen == null ? null : new Fingerprint(seen.sizeBytes(), seen.modified(), seen.tag()),
+        replica.target());
+  }
+}
