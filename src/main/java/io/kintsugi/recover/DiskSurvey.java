@@ -16,6 +16,11 @@ import org.jspecify.annotations.Nullable;
 /// The local disks given to a recovery, and the decision whether they are one store.
 @Pure
 record DiskSurvey(List<Disk> disks) {
+  static final String CLUSTER_ADVICE =
+      "Start this node with 'kintsugi serve', its cluster options and the cluster key. If the"
+          + " database is lost too, start all nodes on an empty one and run 'kintsugi"
+          + " rebuild-catalog' once.";
+
   /// One configured directory.
   ///
   /// @param argument whether it was named on the command line instead of in the configuration file
@@ -55,6 +60,7 @@ record DiskSurvey(List<Disk> disks) {
   Optional<String> findProblem(String keySource) {
     return findSecondStore()
         .or(() -> findWrongKey(keySource))
+        .or(this::findCluster)
         .or(this::findUnusableArgument)
         .or(this::findReplacedDisk)
         .or(this::findDuplicate);
@@ -93,6 +99,23 @@ record DiskSurvey(List<Disk> disks) {
             ("the cluster key from %s is not the one that %s were written with. Use a copy of"
                     + " the file cluster.key from the old data directory.")
                 .formatted(keySource, rejecting));
+  }
+
+  /// The other nodes may be running, and would go on writing to the store.
+  private Optional<String> findCluster() {
+    var nodes =
+        newestMembership().stream()
+            .flatMap(pool -> pool.members().stream())
+            .map(PoolMembership.Member::node)
+            .filter(Objects::nonNull)
+            .distinct()
+            .sorted()
+            .toList();
+    return nodes.size() < 2
+        ? Optional.empty()
+        : Optional.of(
+            "the disks belong to a cluster of the nodes %s. %s"
+                .formatted(String.join(", ", nodes), CLUSTER_ADVICE));
   }
 
   /// A configuration file may still list a lost disk, which then only counts as missing.

@@ -36,10 +36,7 @@ record RecoveryInput(
   static RecoveryInput check(
       RecoverOptions options, ParseResult parsed, NodeConfig config, Map<String, String> env) {
     if (config.cluster() != null) {
-      throw refusal(
-          "these are the settings of a cluster node, and a cluster's disks are on several machines."
-              + " Start every node with 'kintsugi serve', the cluster key and one empty database,"
-              + " then run 'kintsugi rebuild-catalog' once.");
+      throw refusal("these are the settings of a cluster node. " + DiskSurvey.CLUSTER_ADVICE);
     }
     if (config.shardOrigins().isEmpty()) {
       throw refusal(

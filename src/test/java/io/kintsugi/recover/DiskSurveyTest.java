@@ -53,6 +53,18 @@ class DiskSurveyTest {
   }
 
   @Test
+  void diskOfClusterIsRefusedWithTheCommandsToRun() {
+    var members =
+        List.of(
+            new PoolMembership.Member("a", OLD, "/mnt/a", "a", false, null, "n1"),
+            new PoolMembership.Member("b", OLD, "/mnt/a", "b", false, null, "n2"));
+    var pool = new PoolMembership(5, 2, members, List.of());
+
+    assertThat(new DiskSurvey(List.of(disk("/a", "a", OLD, pool))).findProblem("key").orElseThrow())
+        .contains("a cluster of the nodes n1, n2", "kintsugi rebuild-catalog");
+  }
+
+  @Test
   void lostDiskInTheConfigurationFileOnlyCountsAsMissing() {
     var lost = new Disk("/b", false, new Content.Unusable("is empty"));
 
