@@ -51,7 +51,14 @@ components:
       properties:
         cluster_id: {type: string, description: The id in the marker of every origin of the store}
         created: {type: boolean, description: False if the store already existed}
-      required: [cluster_id, created]
+        token:
+          type: [string, "null"]
+          description: The administrator's first token, shown only once; null if one is configured
+        access_key:
+          type: [string, "null"]
+          description: The administrator's first S3 key; null if one is configured
+        secret_key: {type: [string, "null"], description: "Its secret, shown only once"}
+      required: [cluster_id, created, token, access_key, secret_key]
       additionalProperties: false
 
     Catalog:

@@ -23,7 +23,6 @@ import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
-import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
@@ -66,6 +65,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -335,18 +335,15 @@ public final class KintsugiNode {
     return bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows()).await();
   }
 
-  /// Issues the administrator's credentials that were neither configured nor issued before. Called
-  /// after startup, so that a failed start cannot lose them.
-  InitialCredentials createInitialCredentials() {
-    if (deployments.stream().noneMatch(deployment -> deployment.name().equals("access"))) {
-      return new InitialCredentials(null, null, null);
+  /// Passes the administrator's initial or temporary credentials to `printer`, now and whenever the
+  /// fence changes. Called after startup, so that a failed start cannot lose them.
+  void issueCredentials(Consumer<InitialCredentials> printer) {
+    if (deployments.stream().anyMatch(deployment -> deployment.name().equals("access"))) {
+      var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+      new InitialCredentialRequester(bus, config.node(), config.cluster() != null, printer)
+          .start()
+          .await();
     }
-    var request =
-        new CreateInitialCredentials(config.secrets().adminToken() == null, !config.hasS3Key());
-    return VertxEnvironment.of(vertx, new JsonObject())
-        .bus()
-        .request(AccessContract.CREATE_INITIAL_CREDENTIALS.at(config.node()), request)
-        .await();
   }
 
   /// Returns whether the database is empty although the origins hold a store, and no rebuild has
@@ -522,7 +519,7 @@ public final class KintsugiNode {
   private void addAccessConfig(JsonObject json) {
     json.put("postgresFile", postgresFile(config).toString())
         .put("keyFile", keyFile(config).toString())
-        .put("dataDir", config.dataDir().toString());
+        .put("hasS3Key", config.hasS3Key());
     var token = config.secrets().adminToken();
     if (token != null) {
       json.put("adminToken", token.reveal());

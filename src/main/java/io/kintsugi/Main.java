@@ -184,7 +184,7 @@ public final class Main {
             "the disks hold a store, but the database is empty; stop this node and run:");
         System.out.println("  " + recoverCommand("recover", commandLine));
       }
-      printInitialCredentials(node.createInitialCredentials());
+      node.issueCredentials(Main::printInitialCredentials);
       printKeyNotice(config, node);
     }
     if (config.usesDevCredentials()) {
@@ -222,6 +222,11 @@ public final class Main {
 
   /// Writes to standard output, because logs go to standard error and must not contain secrets.
   private static void printInitialCredentials(InitialCredentials credentials) {
+    if (credentials.temporaryToken() != null) {
+      System.out.println(
+          "temporary administrator token for this node, valid until the catalog is ready:");
+      System.out.println("  KINTSUGI_TOKEN=" + credentials.temporaryToken());
+    }
     if (credentials.token() == null && credentials.accessKey() == null) {
       return;
     }

@@ -18,19 +18,19 @@ final class AccessRequestHandler {
   private final UserRepository users;
   private final CredentialRepository credentials;
   private final CredentialIssuer issuer;
-  private final InitialCredentialStore initialCredentials;
+  private final CredentialResolver resolver;
 
   AccessRequestHandler(
       MessageBus bus,
       UserRepository users,
       CredentialRepository credentials,
       CredentialIssuer issuer,
-      InitialCredentialStore initialCredentials) {
+      CredentialResolver resolver) {
     this.bus = bus;
     this.users = users;
     this.credentials = credentials;
     this.issuer = issuer;
-    this.initialCredentials = initialCredentials;
+    this.resolver = resolver;
   }
 
   Future<IssuedCredential> createCredential(CreateCredential request) {
@@ -60,9 +60,9 @@ final class AccessRequestHandler {
     return credentials.remove(request).compose(this::announceChange);
   }
 
-  /// Updates this node's copy of the initial credentials before the change is acknowledged.
+  /// Runs before the wait for the journal, so that a revocation takes effect even if that fails.
   private <T> Future<T> announceChange(T response) {
     bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
-    return initialCredentials.dropRevoked().map(response);
+    return resolver.copyInitialToken().otherwiseEmpty().map(response);
   }
 }

@@ -3,22 +3,27 @@ package io.kintsugi.access;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.sql.FeatureDatabase;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
-import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 /// Configuration:
 /// - `postgres` (a URI) or `postgresFile` (a file containing it)
 /// - `keyFile`: holds the cluster key, which encrypts S3 secrets
-/// - `dataDir`: holds the copy of the initial credentials
+/// - `mode`: no initial credentials are issued if it is `dev`
+/// - `hasS3Key`: whether an S3 key is configured, so that no initial one is needed
 /// - `adminToken`: an optional token of the built-in user, which is never stored
 public final class AccessVerticle extends VerticleBase {
   private static final int POOL_SIZE = 3;
@@ -72,20 +78,23 @@ public final class AccessVerticle extends VerticleBase {
     var credentials = new CredentialRepository(db);
     var audit = new AuditRepository(db);
     var issuer = new CredentialIssuer(keys, env.clock());
-    var initial =
-        new InitialCredentialStore(vertx, Path.of(requireSetting("dataDir")), credentials, issuer);
+    var journal = new JournaledWriter(bus);
+    var fencedAccess = new FencedAccess(env::nanos, issuer::newToken);
+    var initial = new InitialCredentialIssuer(credentials, issuer, fencedAccess, journal);
+    boolean serving = !"dev".equals(config().getString("mode"));
+    boolean needsS3Key = serving && !config().getBoolean("hasS3Key", false);
     var index = new CredentialIndex(env, credentials);
     var resolver =
         new CredentialResolver(
-            credentials, index, issuer, initial, config().getString("adminToken"));
-    var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
+            credentials, index, issuer, fencedAccess, config().getString("adminToken"));
+    var handler = new AccessRequestHandler(bus, users, credentials, issuer, resolver);
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver);
     var failedLogins =
         new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
     var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
-    return initial
-        .load()
+    return followFence(bus, fencedAccess)
+        .compose(_ -> resolver.copyInitialToken())
         .compose(_ -> index.refresh())
         .compose(_ -> sessions.copyEnded())
         .compose(_ -> {
@@ -97,21 +106,29 @@ public final class AccessVerticle extends VerticleBase {
           bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
           bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
-          bus.handle(AccessContract.CREATE_USER, users::create);
+          bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
           bus.handle(AccessContract.LIST_USERS, _ -> users.list());
-          bus.handle(AccessContract.REMOVE_USER, handler::removeUser);
+          bus.handle(AccessContract.REMOVE_USER, journal.journaled(handler::removeUser));
           bus.handle(
               AccessContract.CREATE_CREDENTIAL,
-              request -> handler.createCredential(request).eventually(index::refreshAllNodes));
+              request ->
+                  journal
+                      .write(() -> handler.createCredential(request))
+                      .eventually(index::refreshAllNodes));
           bus.handle(
               AccessContract.REFRESH_CREDENTIAL_INDEX,
               _ -> index.refresh().map(new EmptyResponse()));
           bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
-          bus.handle(AccessContract.SET_GRANTS, handler::setGrants);
-          bus.handle(AccessContract.REMOVE_CREDENTIAL, handler::removeCredential);
+          bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));
+          bus.handle(
+              AccessContract.REMOVE_CREDENTIAL, journal.journaled(handler::removeCredential));
           bus.handle(
               AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
-              request -> initial.create(request).eventually(index::refreshAllNodes));
+              _ ->
+                  initial
+                      .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
+                      .eventually(resolver::copyInitialToken)
+                      .eventually(index::refreshAllNodes));
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
@@ -120,14 +137,15 @@ public final class AccessVerticle extends VerticleBase {
               request ->
                   audit.expire(
                       env.clock().instant().minusMillis(request.ageMillis()), request.dryRun()));
-          var fileCheck =
+          var refresh =
               new PeriodicJob(
                       env,
-                      TaskKind.CREDENTIAL_FILE_CHECK,
-                      () -> Future.join(initial.dropRevoked(), sessions.copyEnded()))
+                      TaskKind.CREDENTIAL_REFRESH,
+                      () -> Future.join(resolver.copyInitialToken(), sessions.copyEnded()))
                   .every(REVOCATION_CHECK_INTERVAL)
                   .start();
-          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> fileCheck.runNow());
+          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> refresh.runNow());
+          bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           bus.subscribe(
               AccessContract.CONFIGURATION_RELOADED,
@@ -140,6 +158,25 @@ public final class AccessVerticle extends VerticleBase {
               .withBackoff()
               .start();
           return bus.registered();
+        });
+  }
+
+  /// Gateways drop their cached credentials at each change, since a fence restricts them and a
+  /// rebuild replaces them.
+  private static Future<?> followFence(MessageBus bus, FencedAccess fencedAccess) {
+    var known = Promise.<Void>promise();
+    bus.subscribe(
+        CatalogJournalContract.FENCE_CHANGED,
+        fence -> {
+          fencedAccess.onFenceChanged(fence.code());
+          known.tryComplete();
+          bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+        });
+    return bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .onSuccess(state -> {
+          if (known.tryComplete()) {
+            fencedAccess.onFenceChanged(state.fence().code());
+          }
         });
   }
 

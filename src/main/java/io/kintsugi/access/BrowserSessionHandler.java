@@ -1,5 +1,6 @@
 package io.kintsugi.access;
 
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
@@ -66,6 +67,10 @@ final class BrowserSessionHandler {
     } catch (KintsugiException _) {
       return Future.succeededFuture(new EmptyResponse());
     }
+    return new JournaledWriter(bus).write(() -> insertEnded(session, expires));
+  }
+
+  private Future<EmptyResponse> insertEnded(BrowserSessionRef session, Instant expires) {
     return db.query(
             "INSERT INTO ended_session (id, expires) VALUES ($1, $2) ON CONFLICT DO NOTHING",
             session.sessionId(),

@@ -53,8 +53,12 @@ final class CredentialIssuer {
             request.grants(),
             now.truncatedTo(ChronoUnit.MILLIS),
             expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS));
-    var secret = randomText(MIXED_CASE, SECRET_LENGTH);
-    return new IssuedCredential(credential, token ? AccessContract.TOKEN_PREFIX + secret : secret);
+    return new IssuedCredential(
+        credential, token ? newToken() : randomText(MIXED_CASE, SECRET_LENGTH));
+  }
+
+  String newToken() {
+    return AccessContract.TOKEN_PREFIX + randomText(MIXED_CASE, SECRET_LENGTH);
   }
 
   private static List<Permission> tokenPermissions(

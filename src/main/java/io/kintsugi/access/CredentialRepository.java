@@ -48,10 +48,10 @@ final class CredentialRepository {
         stored);
   }
 
-  /// Returns false if this database has had an initial credential of the same kind.
+  /// Returns false if this store has had an initial credential of the same kind.
   Future<Boolean> insertInitial(StoredCredential stored) {
     return insert(
-        "WITH claimed AS (INSERT INTO bootstrap VALUES ($2) ON CONFLICT DO NOTHING RETURNING kind) "
+        "WITH claimed AS (INSERT INTO bootstrap VALUES ($2, $1) ON CONFLICT DO NOTHING RETURNING kind) "
             + INSERT
             + " FROM claimed",
         stored);
@@ -76,6 +76,12 @@ final class CredentialRepository {
 
   Future<Optional<StoredCredential>> findToken(String sha256) {
     return db.query("SELECT * FROM credential WHERE secret = $1 AND kind = 'token'", sha256)
+        .map(CredentialRepository::first);
+  }
+
+  Future<Optional<StoredCredential>> findInitialToken() {
+    return db.query(
+            "SELECT c.* FROM credential c JOIN bootstrap b ON b.credential_id = c.id AND b.kind = 'token'")
         .map(CredentialRepository::first);
   }
 
@@ -124,7 +130,12 @@ final class CredentialRepository {
 
   Future<Credential> remove(RemoveCredential request) {
     return db.query(
-            "DELETE FROM credential WHERE id = $1 AND kind = $2 RETURNING *",
+            """
+            WITH removed AS (DELETE FROM credential WHERE id = $1 AND kind = $2 RETURNING *),
+                 revoked AS (INSERT INTO revoked_credential (id) SELECT id FROM removed
+                             ON CONFLICT DO NOTHING)
+            SELECT * FROM removed
+            """,
             requireId(request.kind(), request.id()),
             request.kind().label())
         .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());

@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.AccessContract.S3Key;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.util.Optional;
@@ -25,19 +26,21 @@ final class CredentialResolver {
   private final CredentialRepository repository;
   private final CredentialIndex index;
   private final CredentialIssuer issuer;
-  private final InitialCredentialStore initialCredentials;
+  private final FencedAccess fencedAccess;
+  private final KeyedSerialExecutor copies = new KeyedSerialExecutor();
+  private Optional<StoredCredential> initialToken = Optional.empty();
   private @Nullable String configuredTokenHash;
 
   CredentialResolver(
       CredentialRepository repository,
       CredentialIndex index,
       CredentialIssuer issuer,
-      InitialCredentialStore initialCredentials,
+      FencedAccess fencedAccess,
       @Nullable String configuredToken) {
     this.repository = repository;
     this.index = index;
     this.issuer = issuer;
-    this.initialCredentials = initialCredentials;
+    this.fencedAccess = fencedAccess;
     setConfiguredToken(configuredToken);
   }
 
@@ -45,8 +48,25 @@ final class CredentialResolver {
     configuredTokenHash = token == null ? null : Digests.sha256Hex(token);
   }
 
+  boolean hasConfiguredToken() {
+    return configuredTokenHash != null;
+  }
+
+  /// Updates the copy of the initial token that is used during an outage of the database.
+  Future<Void> copyInitialToken() {
+    return copies.submit(
+        () -> repository.findInitialToken().onSuccess(found -> initialToken = found).mapEmpty());
+  }
+
+  private Optional<StoredCredential> findInitial(FindToken token) {
+    return initialToken.filter(
+        stored -> Digests.constantTimeEquals(stored.protectedSecret(), token.sha256()));
+  }
+
   boolean worksWithoutDatabase(FindToken token) {
-    return isConfigured(token) || initialCredentials.findToken(token.sha256()).isPresent();
+    return isConfigured(token)
+        || findInitial(token).isPresent()
+        || fencedAccess.findTemporaryToken(token.sha256()).isPresent();
   }
 
   private boolean isConfigured(FindToken token) {
@@ -58,16 +78,22 @@ final class CredentialResolver {
     if (isConfigured(request)) {
       return Future.succeededFuture(Principal.administrator("configured"));
     }
+    var temporary = fencedAccess.findTemporaryToken(request.sha256());
+    if (temporary.isPresent()) {
+      return Future.succeededFuture(temporary.get());
+    }
     var lookup = findIndexed(request.sha256(), repository::findToken);
-    var initial = initialCredentials.findToken(request.sha256());
+    var initial = findInitial(request);
     if (initial.isPresent()) {
       lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
     }
-    return lookup.map(
-        found -> found.orElseThrow(CredentialResolver::unknown).credential().toPrincipal());
+    return lookup
+        .map(found -> found.orElseThrow(CredentialResolver::unknown).credential().toPrincipal())
+        .map(fencedAccess::restrictStoredToken);
   }
 
   Future<S3Key> findS3Key(FindS3Key request) {
+    fencedAccess.requireS3KeysUsable();
     return findIndexed(request.accessKey(), id -> repository.find(CredentialKind.S3_KEY, id))
         .map(found -> decrypt(found.orElseThrow(CredentialResolver::unknown)));
   }

@@ -83,7 +83,13 @@ final class UserRepository {
           FailureCode.CONFLICT,
           "Cannot remove the built-in user admin. Remove its tokens and keys instead.");
     }
-    return db.query("DELETE FROM app_user WHERE name = $1 RETURNING *", name)
+    return db.query(
+            """
+            WITH revoked AS (INSERT INTO revoked_credential (id)
+                             SELECT id FROM credential WHERE user_name = $1 ON CONFLICT DO NOTHING)
+            DELETE FROM app_user WHERE name = $1 RETURNING *
+            """,
+            name)
         .map(rows -> requireUser(rows, name));
   }
 

@@ -8,6 +8,7 @@ import io.kintsugi.alert.rule.AlertLabels;
 import io.kintsugi.alert.rule.FieldErrors;
 import io.kintsugi.alert.store.AlertStore;
 import io.kintsugi.alert.store.AlertStore.Repositories;
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.AlertPage;
@@ -48,6 +49,7 @@ final class AlertRequestHandler {
 
   void register() {
     var bus = env.bus();
+    var journal = new JournaledWriter(bus);
     bus.handle(AlertContract.CREATE_ALERT, this::create);
     bus.handle(AlertContract.LIST_ALERTS, this::list);
     bus.handle(
@@ -60,12 +62,12 @@ final class AlertRequestHandler {
     bus.handle(
         AlertContract.RESOLVE_ALERT,
         request -> change(request.id(), alert -> alert.resolve(request.user(), AlertIds.now(env))));
-    bus.handle(AlertContract.CREATE_SILENCE, this::createSilence);
+    bus.handle(AlertContract.CREATE_SILENCE, journal.journaled(this::createSilence));
     bus.handle(
         AlertContract.LIST_SILENCES,
         _ ->
             store.inTransaction(db -> db.silences().list(AlertIds.now(env))).map(SilenceList::new));
-    bus.handle(AlertContract.DELETE_SILENCE, this::deleteSilence);
+    bus.handle(AlertContract.DELETE_SILENCE, journal.journaled(this::deleteSilence));
   }
 
   private Future<Alert> create(CreateAlert request) {

@@ -7,6 +7,7 @@ import io.kintsugi.alert.delivery.NotificationSender;
 import io.kintsugi.alert.rule.AlertBuilder;
 import io.kintsugi.alert.store.AlertStore;
 import io.kintsugi.alert.store.AlertStore.Repositories;
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.ChannelChange;
 import io.kintsugi.contract.alert.AlertContract.ChannelInfo;
@@ -52,15 +53,16 @@ final class ChannelRequestHandler {
 
   void register() {
     var bus = env.bus();
+    var journal = new JournaledWriter(bus);
     bus.handle(
         AlertContract.LIST_CHANNELS,
         _ -> store.inTransaction(db -> db.channels().describe()).map(ChannelList::new));
     bus.handle(
         AlertContract.GET_CHANNEL,
         request -> store.inTransaction(db -> describe(db, request.name())));
-    bus.handle(AlertContract.CREATE_CHANNEL, this::create);
-    bus.handle(AlertContract.UPDATE_CHANNEL, this::update);
-    bus.handle(AlertContract.DELETE_CHANNEL, this::delete);
+    bus.handle(AlertContract.CREATE_CHANNEL, journal.journaled(this::create));
+    bus.handle(AlertContract.UPDATE_CHANNEL, journal.journaled(this::update));
+    bus.handle(AlertContract.DELETE_CHANNEL, journal.journaled(this::delete));
     bus.handle(AlertContract.TEST_CHANNEL, this::test);
   }
 

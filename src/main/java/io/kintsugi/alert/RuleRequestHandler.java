@@ -5,6 +5,7 @@ import io.kintsugi.alert.rule.RuleEditor;
 import io.kintsugi.alert.rule.RuleEngine;
 import io.kintsugi.alert.store.AlertStore;
 import io.kintsugi.alert.store.AlertStore.Repositories;
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.ListMetricNames;
 import io.kintsugi.contract.MetricsContract.MetricNames;
@@ -42,13 +43,14 @@ final class RuleRequestHandler {
 
   void register() {
     var bus = env.bus();
+    var journal = new JournaledWriter(bus);
     bus.handle(
         AlertContract.LIST_RULES,
         _ -> load().map(rules -> new RuleList(List.copyOf(rules.values()))));
     bus.handle(AlertContract.GET_RULE, request -> load().map(rules -> find(rules, request.name())));
-    bus.handle(AlertContract.CREATE_RULE, this::create);
-    bus.handle(AlertContract.UPDATE_RULE, this::update);
-    bus.handle(AlertContract.DELETE_RULE, this::delete);
+    bus.handle(AlertContract.CREATE_RULE, journal.journaled(this::create));
+    bus.handle(AlertContract.UPDATE_RULE, journal.journaled(this::update));
+    bus.handle(AlertContract.DELETE_RULE, journal.journaled(this::delete));
     bus.handle(AlertContract.DRY_RUN_RULE, this::dryRun);
   }
 

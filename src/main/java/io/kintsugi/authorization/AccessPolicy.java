@@ -4,6 +4,7 @@ import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 
@@ -12,13 +13,20 @@ import io.kintsugi.core.Pure;
 public final class AccessPolicy {
   private AccessPolicy() {}
 
+  /// A credential that may have been revoked can only read the status.
   public static boolean allows(Principal principal, Permission permission) {
+    if (principal.unconfirmed() && permission != Permission.MONITORING_READ) {
+      return false;
+    }
     return principal.permissions().contains(permission)
         || principal.permissions().contains(Permission.ADMIN);
   }
 
   /// Decides by name, so the result does not reveal whether the bucket exists.
   public static boolean allows(Principal principal, GrantLevel level, String bucket) {
+    if (principal.unconfirmed()) {
+      return false;
+    }
     return allows(principal, Permission.ADMIN)
         || isGranted(principal, level, bucket)
         || (!bucket.startsWith(".") && isGrantedByPrefix(principal, level, bucket));
@@ -46,6 +54,7 @@ public final class AccessPolicy {
   /// Throws FORBIDDEN unless the principal has the permission.
   public static void require(Principal principal, Permission permission) {
     if (!allows(principal, permission)) {
+      requireConfirmed(principal);
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
           "This call requires the permission " + permission.label(),
@@ -57,7 +66,19 @@ public final class AccessPolicy {
   /// Throws FORBIDDEN unless the principal has at least this level in the bucket.
   public static void require(Principal principal, GrantLevel level, String bucket) {
     if (!allows(principal, level, bucket)) {
+      requireConfirmed(principal);
       throw denied(level, bucket);
+    }
+  }
+
+  /// Throws UNAVAILABLE if the credential may have been revoked.
+  public static void requireConfirmed(Principal principal) {
+    if (principal.unconfirmed()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The catalog is fenced, so a stored token can only read the status and start a plain"
+              + " rebuild. Use the configured token or the temporary one in the node's output.",
+          FailureReason.CATALOG);
     }
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.common;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.AwaitJournal;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CheckFence;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -28,7 +29,7 @@ public final class JournaledWriter {
         .compose(_ -> write.get())
         .transform(outcome ->
             outcome.succeeded() || dependsOnStoredRows(outcome.cause())
-                ? bus.request(CatalogJournalContract.AWAIT_JOURNAL, new AwaitJournal())
+                ? awaitJournal()
                     .compose(_ ->
                         outcome.succeeded()
                             ? Future.succeededFuture(outcome.result())
@@ -41,8 +42,13 @@ public final class JournaledWriter {
     return request -> write(() -> handler.apply(request));
   }
 
+  /// Completes when all committed writes are on the origins.
+  public Future<?> awaitJournal() {
+    return bus.request(CatalogJournalContract.AWAIT_JOURNAL, new AwaitJournal());
+  }
+
   /// Fails with UNAVAILABLE while the catalog is fenced.
-  public Future<?> requireUnfenced() {
+  public Future<EmptyResponse> requireUnfenced() {
     return bus.request(CatalogJournalContract.CHECK_FENCE, new CheckFence());
   }
 

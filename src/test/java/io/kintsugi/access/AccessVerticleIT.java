@@ -10,11 +10,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
@@ -36,6 +38,7 @@ import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.ClusterKey;
@@ -71,7 +74,9 @@ class AccessVerticleIT {
 
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient client = TestBusClient.deploy(vertx);
-  private PgConnectionConfig database = TestPostgres.freshDatabase();
+  private final CatalogFenceStub catalog =
+      client.create(() -> new CatalogFenceStub(client.env().bus()));
+  private PgConnectionConfig database = TestPostgres.freshCatalog();
   private String deployment = "";
   private Path data = Path.of("");
 
@@ -191,7 +196,7 @@ class AccessVerticleIT {
   @Test
   void upgradeReservesTheNamesOfUsersThatTheAuditLogRemembers() throws SQLException {
     vertx.undeploy(deployment).await();
-    database = TestPostgres.freshDatabase();
+    database = TestPostgres.freshCatalog();
     Flyway.configure()
         .dataSource(database.jdbcUrl(), database.user(), database.password())
         .locations("classpath:db/access")
@@ -245,15 +250,12 @@ class AccessVerticleIT {
     var initial = createInitial();
     var accessKey = requireNonNull(initial.accessKey());
     var rows = query(database, "SELECT string_agg(c::text, ' ') FROM access.credential c");
-    var file = Files.readString(data.resolve(InitialCredentialStore.FILE_NAME));
 
-    for (var stored : List.of(rows, file, initial.toString(), findKey(accessKey).toString())) {
+    for (var stored : List.of(rows, initial.toString(), findKey(accessKey).toString())) {
       assertThat(stored)
           .contains(accessKey)
           .doesNotContain(requireNonNull(initial.token()), requireNonNull(initial.secretKey()));
     }
-    assertThat(query(database, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"))
-        .isEqualTo("0");
 
     writeClusterKey();
     restart();
@@ -261,28 +263,59 @@ class AccessVerticleIT {
   }
 
   @Test
-  void initialCredentialsSurviveDatabaseLossUnlessRevoked() {
-    var initial = createInitial();
-    var token = requireNonNull(initial.token());
-    var accessKey = requireNonNull(initial.accessKey());
-    var none = new InitialCredentials(null, null, null);
-    assertThat(createInitial()).isEqualTo(none);
+  void initialCredentialsAreIssuedOnceAndNeverIntoAFencedDatabase() {
+    catalog.setFence(FenceCode.LOST);
+    var fenced = createInitial();
+    assertThat(fenced.token()).isNull();
+    assertThat(fenced.accessKey()).isNull();
+    assertThat(findToken(requireNonNull(fenced.temporaryToken())).permissions())
+        .containsExactly(ADMIN);
 
-    database = TestPostgres.freshDatabase();
-    restart();
-    assertThat(createInitial()).isEqualTo(none);
-    assertThat(findToken(token).permissions()).containsExactly(ADMIN);
-    assertThat(findKey(accessKey).secretKey()).isEqualTo(initial.secretKey());
+    catalog.setFence(FenceCode.READY);
+    catalog.setJournalReachable(false);
+    var token = requireNonNull(createInitial().token());
+    catalog.setJournalReachable(true);
+    assertThat(createInitial()).isEqualTo(InitialCredentials.NONE);
 
     remove(TOKEN, findToken(token).credentialId());
-    assertThat(createInitial()).isEqualTo(none);
-
-    database = TestPostgres.freshDatabase();
     restart();
-    assertFails(FailureCode.AUTH_ERROR, () -> findToken(token));
-    var replacement = createInitial();
-    assertThat(findToken(requireNonNull(replacement.token())).user()).isEqualTo("admin");
-    assertThat(replacement.accessKey()).isNull();
+    assertThat(createInitial()).isEqualTo(InitialCredentials.NONE);
+  }
+
+  @Test
+  void revocationTakesEffectAtOnceButIsAcknowledgedOnlyWhenJournaled() throws SQLException {
+    createUser("app", MONITORING_READ);
+    var key = issue(S3_KEY, "admin", null).credential().id();
+    var userKey = issue(S3_KEY, "app", null).credential().id();
+
+    catalog.setJournalReachable(false);
+    for (int attempt = 0; attempt < 2; attempt++) {
+      assertFails(FailureCode.TIMEOUT, () -> remove(S3_KEY, key));
+      assertFails(
+          FailureCode.TIMEOUT,
+          () -> client.request(AccessContract.REMOVE_USER, new RemoveUser("app")));
+    }
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(key));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(userKey));
+
+    catalog.setJournalReachable(true);
+    assertFails(FailureCode.NOT_FOUND, () -> remove(S3_KEY, key));
+    assertThat(query(database, "SELECT string_agg(id, ' ') FROM access.revoked_credential"))
+        .contains(key, userKey);
+  }
+
+  @Test
+  void fencedCatalogRefusesChangesAndDistrustsStoredCredentials() {
+    var token = issue(TOKEN, "admin", null).secret();
+    var key = issue(S3_KEY, "admin", null).credential().id();
+
+    catalog.setFence(FenceCode.BEHIND);
+
+    assertFails(FailureCode.UNAVAILABLE, () -> createUser("app"));
+    assertFails(FailureCode.UNAVAILABLE, () -> remove(S3_KEY, key));
+    assertFails(FailureCode.UNAVAILABLE, () -> findKey(key));
+    assertThat(findToken(token).unconfirmed()).isTrue();
+    assertThat(findToken(CONFIGURED_TOKEN).unconfirmed()).isFalse();
   }
 
   @Test
@@ -369,7 +402,6 @@ class AccessVerticleIT {
         new JsonObject()
             .put("postgres", database.revealUri())
             .put("keyFile", data.resolve("key").toString())
-            .put("dataDir", data.toString())
             .put("adminToken", CONFIGURED_TOKEN);
     deployment =
         vertx
@@ -382,10 +414,21 @@ class AccessVerticleIT {
     deploy();
   }
 
+  private void configureToken(@Nullable String token) {
+    client
+        .env()
+        .bus()
+        .publish(
+            AccessContract.CONFIGURATION_RELOADED, new ConfiguredCredentials(token, null, null));
+  }
+
   private InitialCredentials createInitial() {
-    return client.request(
-        AccessContract.CREATE_INITIAL_CREDENTIALS.at("node-1"),
-        new CreateInitialCredentials(true, true));
+    configureToken(null);
+    var initial =
+        client.request(
+            AccessContract.CREATE_INITIAL_CREDENTIALS.at("node-1"), new CreateInitialCredentials());
+    configureToken(CONFIGURED_TOKEN);
+    return initial;
   }
 
   private void createUser(String name, Permission... permissions) {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.NodeInfo;
@@ -73,7 +74,7 @@ class AlertVerticleIT {
 
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient client = TestBusClient.deploy(vertx);
-  private final PgConnectionConfig database = TestPostgres.freshDatabase();
+  private final PgConnectionConfig database = TestPostgres.freshCatalog();
   private final FaultyTcpProxy databaseLink = new FaultyTcpProxy(vertx, database.port());
   private final WebhookReceiver webhook = new WebhookReceiver();
   private final AtomicInteger evaluations = new AtomicInteger();
@@ -91,6 +92,7 @@ class AlertVerticleIT {
       var bus = client.env().bus();
       new FakeLeases().register(bus);
       bus.subscribe(AlertContract.ALERT_CHANGED, events::add);
+      var _ = new CatalogFenceStub(bus);
       bus.handle(MetricsContract.AGGREGATE_SERIES, this::aggregate);
       bus.handle(MemberContract.GET_NODE, this::getNode);
       bus.handle(

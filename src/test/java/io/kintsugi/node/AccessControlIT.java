@@ -885,6 +885,7 @@ class AccessControlIT {
   @Order(Order.DEFAULT + 2)
   void administratorCanRebuildTheCatalogAfterTheDatabaseIsLost() throws Exception {
     var lostToken = createToken(new JsonObject()).getString("token");
+    var key = createKey("private=read");
     shareSomeObjects();
     node.terminate();
     TestPostgres.remove(node.data().resolve("postgres"));
@@ -895,16 +896,17 @@ class AccessControlIT {
 
     assertThat(status("POST", "/admin/catalog/rebuild", null)).isEqualTo(401);
     assertThat(status("POST", "/admin/catalog/rebuild", lostToken)).isEqualTo(401);
-    // Access control works while the catalog is fenced, and the rebuild leaves it alone.
-    var key = createKey("private=read");
-    cli("rebuild-catalog");
+    var temporaryToken = valueOf(node.outputLines().reversed().stream(), "KINTSUGI_TOKEN");
+    var environment = Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", temporaryToken);
+    assertThat(CliResult.run(environment, "rebuild-catalog").code()).isZero();
 
+    assertThat(status("GET", "/api/v1/users", lostToken)).isEqualTo(200);
     try (var limited = s3(key);
         var admin = s3(adminKey)) {
       assertThat(limited.get("private", "file")).isEqualTo(CONTENT);
       assertThat(admin.get("mine", "file")).isEqualTo(CONTENT);
     }
-    assertThat(node.outputLines()).filteredOn(line -> line.contains("KINTSUGI_TOKEN=")).hasSize(1);
+    assertThat(node.outputLines()).filteredOn(line -> line.contains("shown only once")).hasSize(1);
     try (var anonymous = new RestTestClient(URI.create(node.s3Url()).getPort())) {
       assertThat(Stream.of("", "by-policy", "by-put", "by-update", "withdrawn"))
           .map(name -> anonymous.get("/shared/" + name).status())

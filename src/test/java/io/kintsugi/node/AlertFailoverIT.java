@@ -97,14 +97,21 @@ class AlertFailoverIT {
   void fencedCatalogIsOneAlert() throws Exception {
     var data = root.resolve("node");
     var verticles = AlertsIT.writeFastVerticles(root).toString();
-    try (var node = RunningNode.start(data, "--verticles", verticles);
+    var database = TestPostgres.freshCatalog();
+    var flags = new String[] {"--verticles", verticles, "--postgres", database.revealUri()};
+    try (var node = RunningNode.start(data, flags);
         var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("bucket");
       store.put("bucket", "object", NodeS3Client.randomBytes(1, 1_000_000));
-    }
-    var empty = TestPostgres.freshCatalog().revealUri();
-    try (var node = RunningNode.start(data, "--verticles", verticles, "--postgres", empty)) {
       configure(node);
+    }
+    try (var connection = database.connect();
+        var statement = connection.createStatement()) {
+      statement.execute(
+          "DELETE FROM change WHERE seq = (SELECT seq FROM change_sequence);"
+              + " UPDATE change_sequence SET seq = seq - 1");
+    }
+    try (var node = RunningNode.start(data, flags)) {
       webhook.awaitAccepted("firing: The catalog is fenced");
       node.rest().post("/admin/catalog/rebuild", "{}");
       webhook.awaitAccepted("firing: The catalog is fenced", "resolved: The catalog is fenced");

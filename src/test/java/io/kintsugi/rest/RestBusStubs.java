@@ -68,6 +68,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -261,6 +262,7 @@ public final class RestBusStubs {
     stub(JournalContract.GET_JOURNAL, _ -> journal());
     stub(JournalContract.START_REBUILD, _ -> journal());
     stub(JournalContract.FOUND_STORE, _ -> new JournalContract.StoreFounded("c".repeat(32), true));
+    stub(CatalogJournalContract.CHECK_FENCE, _ -> new EmptyResponse());
     stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
     var rest =
         new VerticleState(

@@ -1,5 +1,6 @@
 package io.kintsugi.cli.command;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.Subcommand;
 import picocli.CommandLine.Command;
@@ -20,12 +21,27 @@ public final class ClusterCommand extends Subcommand {
     return root()
         .print(
             data,
-            () ->
-                out()
-                    .printf(
-                        data.path("created").asBoolean()
-                            ? "Founded store %s.%n"
-                            : "Store %s already exists; nothing was changed.%n",
-                        data.path("cluster_id").asText()));
+            () -> {
+              out()
+                  .printf(
+                      data.path("created").asBoolean()
+                          ? "Founded store %s.%n"
+                          : "Store %s already exists; nothing was changed.%n",
+                      data.path("cluster_id").asText());
+              printCredentials(data);
+            });
+  }
+
+  private void printCredentials(JsonNode data) {
+    if (data.hasNonNull("token") || data.hasNonNull("access_key")) {
+      out().println("administrator credentials, shown only once; store them now:");
+    }
+    if (data.hasNonNull("token")) {
+      out().println("  KINTSUGI_TOKEN=" + data.path("token").asText());
+    }
+    if (data.hasNonNull("access_key")) {
+      out().println("  AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+      out().println("  AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+    }
   }
 }

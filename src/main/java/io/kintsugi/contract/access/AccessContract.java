@@ -59,10 +59,7 @@ public final class AccessContract {
   /// Makes a session invalid on all nodes. Succeeds if it is invalid already.
   public static final RpcMethod<BrowserSessionRef, EmptyResponse> END_BROWSER_SESSION =
       new RpcMethod<>(
-          "access.call.end-browser-session.v1",
-          BrowserSessionRef.class,
-          EmptyResponse.class,
-          LOOKUP_TIMEOUT_MILLIS);
+          "access.call.end-browser-session.v1", BrowserSessionRef.class, EmptyResponse.class);
 
   /// Fails with AUTH_ERROR for an unknown key. The caller checks the expiry.
   public static final RpcMethod<FindS3Key, S3Key> FIND_S3_KEY =
@@ -96,11 +93,12 @@ public final class AccessContract {
   public static final RpcMethod<RemoveCredential, Credential> REMOVE_CREDENTIAL =
       new RpcMethod<>("access.call.remove-credential.v1", RemoveCredential.class, Credential.class);
 
-  /// Issues the administrator's first credentials, once per database. Addressed to a node.
+  /// Issues the administrator's first credentials that the node's configuration does not supply,
+  /// once per store, or a temporary token while the catalog is fenced. Addressed to a node.
   public static final RpcMethod<CreateInitialCredentials, InitialCredentials>
       CREATE_INITIAL_CREDENTIALS =
           new RpcMethod<>(
-              "access.call.create-initial-credentials.v1",
+              "access.call.create-initial-credentials.v2",
               CreateInitialCredentials.class,
               InitialCredentials.class);
 
@@ -255,12 +253,16 @@ public final class AccessContract {
     }
   }
 
-  /// Selects the credentials to issue, which are those that the configuration does not supply.
-  public record CreateInitialCredentials(boolean token, boolean s3Key) {}
+  public record CreateInitialCredentials() {}
 
-  /// A field is null if its credential was not requested or has been issued before.
+  /// A field is null if its credential is not needed or has been issued before.
   public record InitialCredentials(
-      @Nullable String token, @Nullable String accessKey, @Nullable String secretKey) {
+      @Nullable String token,
+      @Nullable String accessKey,
+      @Nullable String secretKey,
+      @Nullable String temporaryToken) {
+    public static final InitialCredentials NONE = new InitialCredentials(null, null, null, null);
+
     @Override
     public String toString() {
       return "InitialCredentials[accessKey=" + accessKey + "]";

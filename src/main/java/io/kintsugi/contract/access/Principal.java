@@ -11,17 +11,22 @@ import org.jspecify.annotations.Nullable;
 /// @param credentialId the token id or S3 access key; never a secret
 /// @param grants levels by bucket name, by prefix such as `team-*`, or for [#ALL_BUCKETS]
 /// @param expires null if the credential does not expire
+/// @param unconfirmed whether the credential comes from a fenced database and may have been revoked
 public record Principal(
     String user,
     String credentialId,
     List<Permission> permissions,
     Map<String, GrantLevel> grants,
-    @Nullable Instant expires) {
+    @Nullable Instant expires,
+    boolean unconfirmed) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
   /// The built-in user, who owns the configured and initial credentials.
   public static final String ADMIN_USER = "admin";
+
+  /// The credential id of the token that a node prints while its catalog is fenced.
+  public static final String TEMPORARY_TOKEN_ID = "temporary";
 
   public static final String ALL_BUCKETS = "*";
 
@@ -34,6 +39,19 @@ public record Principal(
   public Principal {
     permissions = List.copyOf(permissions);
     grants = Map.copyOf(grants);
+  }
+
+  public Principal(
+      String user,
+      String credentialId,
+      List<Permission> permissions,
+      Map<String, GrantLevel> grants,
+      @Nullable Instant expires) {
+    this(user, credentialId, permissions, grants, expires, false);
+  }
+
+  public Principal withUnconfirmed(boolean value) {
+    return new Principal(user, credentialId, permissions, grants, expires, value);
   }
 
   /// Returns the built-in user with all rights.

@@ -32,7 +32,7 @@ public enum TaskKind implements LabeledEnum {
   MOVE_PLANNING(Scope.NODE, "heal"),
   TREE_CORRUPTION_SYNC(Scope.NODE, "federation"),
   ORIGIN_RELOCATION(Scope.NODE, "origin"),
-  CREDENTIAL_FILE_CHECK(Scope.NODE, "access"),
+  CREDENTIAL_REFRESH(Scope.NODE, "access"),
   CREDENTIAL_PURGE(Scope.NODE, "access"),
   CLOCK_CHECK(Scope.NODE, "member"),
   METRICS_HISTORY(Scope.NODE, "metrics"),

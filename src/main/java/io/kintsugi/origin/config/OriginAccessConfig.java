@@ -28,7 +28,6 @@ record OriginAccessConfig(
           "certs",
           "cluster.key",
           "founder",
-          "initial-credentials.json",
           "postgres",
           "postgres/data",
           "postgres/data/base",

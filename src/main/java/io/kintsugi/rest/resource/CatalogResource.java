@@ -1,11 +1,17 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.FoundStore;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -18,10 +24,15 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
 /// origins.
 public final class CatalogResource {
+  private static final Logger LOG = LoggerFactory.getLogger(CatalogResource.class);
+  private static final long UNFENCE_WAIT_MILLIS = 5_000;
+
   private final RuntimeEnvironment env;
 
   public CatalogResource(RuntimeEnvironment env) {
@@ -39,11 +50,33 @@ public final class CatalogResource {
     var request = httpRequest.body(body -> new FoundStore(Boolean.TRUE.equals(body.flag("force"))));
     return env.bus()
         .request(JournalContract.FOUND_STORE, request)
-        .map(store ->
-            RestResponse.data(
-                new JsonObject()
-                    .put("cluster_id", store.clusterId())
-                    .put("created", store.created())));
+        .compose(store ->
+            (store.created()
+                    ? createInitialCredentials()
+                    : Future.succeededFuture(InitialCredentials.NONE))
+                .map(credentials ->
+                    RestResponse.data(
+                        new JsonObject()
+                            .put("cluster_id", store.clusterId())
+                            .put("created", store.created())
+                            .put("token", credentials.token())
+                            .put("access_key", credentials.accessKey())
+                            .put("secret_key", credentials.secretKey()))));
+  }
+
+  /// Waits until this node has learned that the fence is lifted. A failure does not undo the
+  /// founding; the next node that starts issues the credentials.
+  private Future<InitialCredentials> createInitialCredentials() {
+    return RetryPolicy.runWithDeadline(
+            env, UNFENCE_WAIT_MILLIS, () -> true, new JournaledWriter(env.bus())::requireUnfenced)
+        .compose(_ ->
+            env.bus()
+                .request(
+                    AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
+                    new CreateInitialCredentials()))
+        .onFailure(
+            cause -> LOG.warn("Cannot issue the initial credentials; restart the node", cause))
+        .otherwise(InitialCredentials.NONE);
   }
 
   private Future<RestResponse> get() {
@@ -54,6 +87,9 @@ public final class CatalogResource {
 
   private Future<RestResponse> rebuild(RestRequest httpRequest) {
     var request = httpRequest.body(CatalogResource::parseRequest);
+    if (request.acceptGap() || request.fromEmpty() || !request.discardJournals().isEmpty()) {
+      AccessPolicy.requireConfirmed(Objects.requireNonNull(httpRequest.principal()));
+    }
     return env.bus()
         .request(JournalContract.START_REBUILD, request)
         .map(view -> RestResponse.data(toJson(view)));

@@ -57,8 +57,7 @@ class JobCollectorTest {
     var rows = new NodeRows(List.of(row("node-1"), row("node-2"), row("node-3")));
     first.bus().handle(CatalogNodeContract.LIST_NODE_ROWS, _ -> Future.succeededFuture(rows));
     new PeriodicJob(first, TaskKind.CREDENTIAL_PURGE, Future::succeededFuture).start();
-    for (var kind :
-        List.of(TaskKind.GC, TaskKind.CREDENTIAL_PURGE, TaskKind.CREDENTIAL_FILE_CHECK)) {
+    for (var kind : List.of(TaskKind.GC, TaskKind.CREDENTIAL_PURGE, TaskKind.CREDENTIAL_REFRESH)) {
       new PeriodicJob(second, kind, Future::succeededFuture).start();
     }
     var client = TestBusClient.deploy(vertx);
@@ -72,8 +71,8 @@ class JobCollectorTest {
                     "node/node-3 unknown node-3",
                     "gc idle node-2",
                     "compaction unknown null",
-                    "credential-file-check/node-1 unknown node-1",
-                    "credential-file-check/node-2 idle node-2",
+                    "credential-refresh/node-1 unknown node-1",
+                    "credential-refresh/node-2 idle node-2",
                     "credential-purge/node-1 idle node-1",
                     "credential-purge/node-2 idle node-2",
                     "temp-file-sweep unknown null"));

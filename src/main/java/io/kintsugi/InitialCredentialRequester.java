@@ -1,0 +1,57 @@
+package io.kintsugi;
+
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Requests the credentials that the operator needs, at startup and whenever the fence changes: a
+/// temporary token while the catalog is fenced, and the initial ones if the store never had any.
+final class InitialCredentialRequester {
+  private static final Logger LOG = LoggerFactory.getLogger(InitialCredentialRequester.class);
+
+  private final MessageBus bus;
+  private final String node;
+  private final boolean clustered;
+  private final Consumer<InitialCredentials> printer;
+  private volatile boolean awaitsFounding;
+
+  InitialCredentialRequester(
+      MessageBus bus, String node, boolean clustered, Consumer<InitialCredentials> printer) {
+    this.bus = bus;
+    this.node = node;
+    this.clustered = clustered;
+    this.printer = printer;
+  }
+
+  Future<?> start() {
+    bus.subscribe(
+        CatalogJournalContract.FENCE_CHANGED,
+        fence -> request(fence).onFailure(cause -> LOG.warn("Cannot issue credentials", cause)));
+    return bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .compose(state -> request(state.fence()));
+  }
+
+  /// The command that founds a cluster returns the initial credentials itself.
+  private Future<?> request(FenceState fence) {
+    boolean foundedByCommand = awaitsFounding && fence.isUnfenced();
+    awaitsFounding = clustered && fence.code() == FenceCode.UNFOUNDED;
+    if (foundedByCommand || fence.code() == FenceCode.CHECKING) {
+      return Future.succeededFuture();
+    }
+    return bus.request(
+            AccessContract.CREATE_INITIAL_CREDENTIALS.at(node), new CreateInitialCredentials())
+        .map(credentials -> {
+          printer.accept(credentials);
+          return credentials;
+        });
+  }
+}

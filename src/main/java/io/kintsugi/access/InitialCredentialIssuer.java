@@ -1,0 +1,86 @@
+package io.kintsugi.access;
+
+import io.kintsugi.common.JournaledWriter;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Issues the administrator's first token and S3 key, once per store.
+///
+/// A fenced database may be about to get the store's real credentials from the journal, so nothing
+/// is issued into it. The operator gets a temporary token instead.
+final class InitialCredentialIssuer {
+  private static final Logger LOG = LoggerFactory.getLogger(InitialCredentialIssuer.class);
+
+  private final CredentialRepository repository;
+  private final CredentialIssuer issuer;
+  private final FencedAccess fencedAccess;
+  private final JournaledWriter journal;
+
+  InitialCredentialIssuer(
+      CredentialRepository repository,
+      CredentialIssuer issuer,
+      FencedAccess fencedAccess,
+      JournaledWriter journal) {
+    this.repository = repository;
+    this.issuer = issuer;
+    this.fencedAccess = fencedAccess;
+    this.journal = journal;
+  }
+
+  /// Returns the secrets even if the journal is unreachable, because they cannot be shown later.
+  Future<InitialCredentials> issue(boolean needsToken, boolean needsS3Key) {
+    if (fencedAccess.isFenced()) {
+      return Future.succeededFuture(
+          new InitialCredentials(
+              null, null, null, needsToken ? fencedAccess.issueTemporaryToken() : null));
+    }
+    return issueIf(needsToken, CredentialKind.TOKEN, Map.of())
+        .compose(token ->
+            issueIf(
+                    needsS3Key,
+                    CredentialKind.S3_KEY,
+                    Map.of(Principal.ALL_BUCKETS, GrantLevel.OWNER))
+                .map(key ->
+                    new InitialCredentials(
+                        token.map(IssuedCredential::secret).orElse(null),
+                        key.map(issued -> issued.credential().id()).orElse(null),
+                        key.map(IssuedCredential::secret).orElse(null),
+                        null)))
+        .compose(issued ->
+            issued.equals(InitialCredentials.NONE)
+                ? Future.succeededFuture(issued)
+                : journal
+                    .awaitJournal()
+                    .onFailure(cause ->
+                        LOG.warn(
+                            "Initial credentials are not journaled yet cause=\"{}\"",
+                            cause.getMessage()))
+                    .transform(_ -> Future.succeededFuture(issued)));
+  }
+
+  private Future<Optional<IssuedCredential>> issueIf(
+      boolean needed, CredentialKind kind, Map<String, GrantLevel> grants) {
+    if (!needed) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    var issued =
+        issuer.generate(
+            new CreateCredential(
+                kind, Principal.ADMIN_USER, "Created at first start", null, grants, null),
+            List.of(Permission.ADMIN));
+    return repository
+        .insertInitial(issuer.protect(issued))
+        .map(inserted -> inserted ? Optional.of(issued) : Optional.empty());
+  }
+}
