@@ -459,6 +459,9 @@ components:
             access_key: {type: string, writeOnly: true}
             secret_key: {type: string, writeOnly: true}
             session_token: {type: string, writeOnly: true}
+            private_key: {type: string, writeOnly: true, description: In place of key_file}
+            host_keys: {type: string, writeOnly: true, description: In place of known_hosts}
+            ca_certificates: {type: string, writeOnly: true, description: In place of ca_file}
           additionalProperties: false
           description: Write-only credentials
       additionalProperties: false
@@ -536,6 +539,9 @@ components:
             access_key: {type: string, writeOnly: true}
             secret_key: {type: string, writeOnly: true}
             session_token: {type: string, writeOnly: true}
+            private_key: {type: string, writeOnly: true, description: In place of key_file}
+            host_keys: {type: string, writeOnly: true, description: In place of known_hosts}
+            ca_certificates: {type: string, writeOnly: true, description: In place of ca_file}
           additionalProperties: false
           description: Write-only credentials
         id: {type: string, minLength: 1}

@@ -102,6 +102,7 @@ public final class KintsugiNode {
   private final Deque<Deployment> deployments = new ArrayDeque<>();
   private final Map<String, VerticleDeploymentConfig.Entry> runningEntries = new HashMap<>();
   private final DeploymentReporter reporter;
+  private final TlsIdentityKeeper tlsIdentity;
 
   private KintsugiNode(
       NodeConfig config,
@@ -118,6 +119,7 @@ public final class KintsugiNode {
     this.postgres = postgres;
     this.vertx = vertx;
     reporter = new DeploymentReporter(vertx);
+    tlsIdentity = new TlsIdentityKeeper(config, VertxEnvironment.of(vertx, new JsonObject()).bus());
   }
 
   /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
@@ -235,11 +237,17 @@ public final class KintsugiNode {
     var engine = HttpServerRegistry.TlsEngine.preferred();
     HttpServerRegistry.of(vertx).enableTls(engine, certificate.toKeyCertOptions());
     presentedCertificate = certificate;
+    tlsIdentity.onPresented(certificate);
     LOG.info(
         "TLS enabled engine={} expires={} sha256={}",
         engine,
         certificate.expiresAt(),
         certificate.fingerprint());
+  }
+
+  /// Writes the journaled self-signed certificate to the data directory after an offline rebuild.
+  public void restoreTlsIdentity() {
+    tlsIdentity.restoreOffline();
   }
 
   boolean presentsInvalidCertificate() {
@@ -251,6 +259,7 @@ public final class KintsugiNode {
   void replaceCertificate(TlsCertificate certificate) {
     HttpServerRegistry.of(vertx).replaceCertificate(certificate.toKeyCertOptions()).await();
     presentedCertificate = certificate;
+    tlsIdentity.onPresented(certificate);
     LOG.info(
         "Certificate loaded expires={} sha256={}",
         certificate.expiresAt(),
@@ -399,6 +408,10 @@ public final class KintsugiNode {
       if (entry.name().equals("origin") && runningEntries.containsKey("origin")) {
         keyCheck.checkOrigins(bus());
       }
+      if (entry.name().equals("journal") && !offline) {
+        // Before the gateways, so that they never present a provisional certificate needlessly.
+        tlsIdentity.start(this::replaceCertificate);
+      }
       if (entry.name().equals("catalog")) {
         ensureClusterKey();
         membership.register(vertx, KintsugiNode::exit);
@@ -498,7 +511,7 @@ public final class KintsugiNode {
           json.put("catalogDirectory", config.dataDir().resolve("postgres").toString());
         }
       }
-      case "origin" -> addOriginConfig(json, config);
+      case "origin" -> addOriginConfig(json.put("journal", journalEnabled), config);
       case "journal" ->
           json.put("keyFile", keyFile(config).toString())
               .put("keyExisted", storeGuard.keyExisted())
@@ -638,6 +651,7 @@ public final class KintsugiNode {
 
   /// Stops the gateways first and the database last. Each step has a timeout.
   public void stop() {
+    tlsIdentity.stop();
     while (!deployments.isEmpty()) {
       var deployment = deployments.pop();
       if (deployment.name().equals("catalog")) {

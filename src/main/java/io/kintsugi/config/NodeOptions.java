@@ -323,7 +323,8 @@ public sealed class NodeOptions permits ServeOptions {
       return configured;
     }
     if (mode() == NodeMode.SERVE && resolveString(origins, env, "ORIGINS", null, "").isEmpty()) {
-      return configured;
+      tables.addAll(ServeOptions.rememberedDiskTables(dataDir));
+      return OriginConfigParser.parseOrigins(tables);
     }
     int count = resolveInt("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
     // A node that shares an external database may be a gateway for the disks of other nodes.

@@ -54,14 +54,12 @@ final class SelfSignedCertificates {
 
   private SelfSignedCertificates() {}
 
-  static TlsCertificate loadOrGenerate(TlsConfig config, Instant now) {
+  static synchronized TlsCertificate loadOrGenerate(TlsConfig config, Instant now) {
     try {
       var existing = readIfIntact(config, config.certificateFile());
       if (existing == null) {
         generate(config, now);
-      } else if (isUsable(existing, config, now)) {
-        return existing;
-      } else {
+      } else if (!isUsable(existing, config, now)) {
         renew(existing, config, now);
       }
     } catch (IOException | GeneralSecurityException | OperatorCreationException e) {
@@ -69,6 +67,22 @@ final class SelfSignedCertificates {
           "Cannot generate the certificate " + config.certificateFile() + ": " + e, e);
     }
     return TlsCertificate.read(config);
+  }
+
+  /// Replaces both files, in the same order as [#generate].
+  ///
+  /// @param pem the certificate, followed by its key
+  static synchronized void restore(TlsConfig config, String pem) {
+    var file = config.certificateFile();
+    try {
+      var certificate = TlsCertificate.parseCertificate(file, pem).getEncoded();
+      Files.createDirectories(file.getParent());
+      Files.deleteIfExists(file);
+      SecretFile.write(config.keyFile(), pem.substring(pem.lastIndexOf("-----BEGIN")));
+      write(file, certificate);
+    } catch (IOException | GeneralSecurityException e) {
+      throw new StartupException("Cannot restore the certificate " + file + ": " + e, e);
+    }
   }
 
   /// Returns null if the certificate or the key is missing or damaged, or if they do not match.

@@ -1,10 +1,12 @@
 package io.kintsugi.config;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -13,6 +15,7 @@ import picocli.CommandLine.Parameters;
 @Command
 public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
   private static final int MAX_ID_LENGTH = 63;
+  private static final String RECOVERED_DISKS_FILE = "recovered-disks";
 
   @Parameters(
       paramLabel = "[ID=]DIRECTORY",
@@ -34,6 +37,28 @@ public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
   /// Returns the disks that are given outside the configuration file, as they were written.
   public List<String> diskArguments(Map<String, String> env) {
     return disks.isEmpty() ? ListenerOptions.resolveList(null, env, "DISKS", List.of()) : disks;
+  }
+
+  /// Stores the disks of a recovery, for starts that are given no shard origin.
+  public static void rememberDisks(Path dataDir, List<String> diskArguments) {
+    var lines =
+        diskArguments.stream()
+            .map(argument ->
+                argument.substring(0, idSeparator(argument) + 1) + pathOf(argument) + "\n");
+    if (!diskArguments.isEmpty()) {
+      SecretFile.write(dataDir.resolve(RECOVERED_DISKS_FILE), lines.collect(Collectors.joining()));
+    }
+  }
+
+  static List<TomlConfig.OriginTable> rememberedDiskTables(Path dataDir) {
+    var file = dataDir.resolve(RECOVERED_DISKS_FILE);
+    return Files.exists(file)
+        ? SecretFile.read(file)
+            .lines()
+            .filter(line -> !line.isBlank())
+            .map(ServeOptions::toTable)
+            .toList()
+        : List.of();
   }
 
   public static Path pathOf(String diskArgument) {

@@ -32,13 +32,14 @@ import org.bouncycastle.openssl.PEMParser;
 public final class TlsCertificate {
   private static final int PEM_LINE_LENGTH = 64;
 
-  private final Path file;
+  private final TlsConfig source;
   private final String chainPem;
   private final X509Certificate certificate;
   private final PrivateKey key;
 
-  private TlsCertificate(Path file, String chainPem, X509Certificate certificate, PrivateKey key) {
-    this.file = file;
+  private TlsCertificate(
+      TlsConfig source, String chainPem, X509Certificate certificate, PrivateKey key) {
+    this.source = source;
     this.chainPem = chainPem;
     this.certificate = certificate;
     this.key = key;
@@ -50,6 +51,11 @@ public final class TlsCertificate {
     return config.selfSigned()
         ? SelfSignedCertificates.loadOrGenerate(config, Instant.now())
         : read(config);
+  }
+
+  /// Replaces the files of a self-signed certificate with the result of [#revealPem].
+  public static void restoreSelfSigned(TlsConfig config, String pem) {
+    SelfSignedCertificates.restore(config, pem);
   }
 
   static TlsCertificate read(TlsConfig config) {
@@ -74,7 +80,7 @@ public final class TlsCertificate {
       if (!isKeyPair(signatureAlgorithm, publicKey, key)) {
         throw new StartupException(mismatch);
       }
-      return new TlsCertificate(config.certificateFile(), chainPem, certificate, key);
+      return new TlsCertificate(config, chainPem, certificate, key);
     } catch (GeneralSecurityException e) {
       throw new StartupException(mismatch, e);
     }
@@ -135,6 +141,15 @@ public final class TlsCertificate {
     return "-----BEGIN " + type + "-----\n" + body + "\n-----END " + type + "-----\n";
   }
 
+  public TlsConfig source() {
+    return source;
+  }
+
+  /// Returns the certificate chain, followed by the private key.
+  public String revealPem() {
+    return chainPem.strip() + "\n" + toPem("PRIVATE KEY", key.getEncoded());
+  }
+
   X509Certificate certificate() {
     return certificate;
   }
@@ -145,6 +160,7 @@ public final class TlsCertificate {
 
   /// Returns why clients would reject the certificate at the given time, if they would.
   public Optional<String> findValidityProblem(Instant now) {
+    var file = source.certificateFile();
     var validFrom = certificate.getNotBefore().toInstant();
     if (now.isBefore(validFrom)) {
       return Optional.of("The certificate " + file + " is not valid before " + validFrom);

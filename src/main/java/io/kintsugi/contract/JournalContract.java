@@ -30,6 +30,15 @@ public final class JournalContract {
       new RpcMethod<>("journal.call.repair.v1", RepairJournal.class, EmptyResponse.class, 25_000)
           .singleton();
 
+  /// Like [#SYNC], and then updates the membership files on the reachable origins.
+  public static final RpcMethod<PublishMembership, EmptyResponse> PUBLISH_MEMBERSHIP =
+      new RpcMethod<>(
+              "journal.call.publish-membership.v1",
+              PublishMembership.class,
+              EmptyResponse.class,
+              20_000)
+          .singleton();
+
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
       new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class)
           .singleton();
@@ -73,6 +82,8 @@ public final class JournalContract {
   public record StoreFounded(String clusterId, boolean created) {}
 
   public record RepairJournal() {}
+
+  public record PublishMembership() {}
 
   /// Options of a sync.
   ///

@@ -6,6 +6,7 @@ import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.GetVerdict;
 import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.JournalContract.JournalView;
+import io.kintsugi.contract.JournalContract.PublishMembership;
 import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.StoreFounded;
@@ -26,6 +27,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -574,6 +577,13 @@ final class JournalCoordinator {
     return maintenance.repair().map(new EmptyResponse());
   }
 
+  Future<EmptyResponse> publishMembership(PublishMembership request) {
+    return replicator
+        .syncAcrossNodes()
+        .compose(_ -> maintenance.publishMembership())
+        .map(new EmptyResponse());
+  }
+
   Future<JournalSynced> sync(SyncJournal request) {
     return (request.oneNodeSuffices() ? replicator.sync() : replicator.syncAcrossNodes())
         .map(JournalSynced::new);
@@ -626,10 +636,23 @@ final class JournalCoordinator {
     return checkConsistency()
         .compose(_ ->
             consistency.isConsistent()
-                ? Future.succeededFuture()
+                ? restoreOrigins()
                 : Future.failedFuture(
                     KintsugiException.of(
                         FailureCode.CONFLICT, "The rebuild is incomplete: " + fenceMessage())));
+  }
+
+  /// A failure does not fail the rebuild, because the origin feature keeps trying and reports it.
+  /// An offline rebuild leaves the catalog fenced, and the origins to the next start.
+  private Future<?> restoreOrigins() {
+    if (offline) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(OriginRegistryContract.RESTORE_ORIGINS, new RestoreOrigins())
+        .onFailure(cause ->
+            LOG.warn("Origins not restored yet error={}", KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
   }
 
   private void requireRebuildable(StartRebuild request) {

@@ -101,6 +101,7 @@ public final class JournalVerticle extends VerticleBase {
     var bus = env.bus();
     bus.handle(JournalContract.SYNC, coordinator::sync);
     bus.handle(JournalContract.REPAIR, coordinator::repair);
+    bus.handle(JournalContract.PUBLISH_MEMBERSHIP, coordinator::publishMembership);
     bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
     bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
     bus.handle(JournalContract.FOUND_STORE, coordinator::found);

@@ -27,7 +27,7 @@ public record PoolMembership(long seq, int copies, List<Member> members, List<St
 
   /// One origin of the pool.
   ///
-  /// @param definition without credentials; null if only the configuration file defines the origin
+  /// @param definition with its encrypted credentials; null if no node has recorded the origin
   /// @param node the node of a local disk. It is set only as a promise that no change is
   ///   acknowledged while all its copies are on one node
   public record Member(

@@ -13,6 +13,8 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListRecordedOrigins;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -53,14 +55,17 @@ public final class PoolMembershipStore {
     var state = bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
+    var recorded =
+        bus.request(CatalogRegistryContract.LIST_RECORDED_ORIGINS, new ListRecordedOrigins());
     var drains = bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false));
     var origins = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins());
-    return Future.all(state, rows, definitions, drains, origins)
+    return Future.all(state, rows, definitions, recorded, drains, origins)
         .map(_ ->
             toMembership(
                 state.result(),
                 rows.result().rows(),
                 definitions.result().rows(),
+                recorded.result(),
                 drains.result().drains(),
                 origins.result().origins()));
   }
@@ -69,6 +74,7 @@ public final class PoolMembershipStore {
       JournalState catalog,
       List<OriginRow> rows,
       List<DefinitionRow> storedDefinitions,
+      RecordedOrigins recorded,
       List<Drain> drains,
       List<OriginState> origins) {
     var domains = new HashMap<String, String>();
@@ -80,11 +86,13 @@ public final class PoolMembershipStore {
     var definitions = new HashMap<String, OriginDefined>();
     for (var stored : storedDefinitions) {
       var definition = stored.definition();
-      definitions.put(
-          definition.id(),
-          new OriginDefined(StoredOriginMapper.toStored(definition), null, stored.version()));
+      definitions.put(definition.id(), StoredOriginMapper.toStored(stored));
       domains.put(definition.id(), definition.domain());
     }
+    // A record needs none of the node's files, so it is preferred.
+    recorded
+        .origins()
+        .forEach((id, origin) -> definitions.put(id, StoredOriginMapper.toStored(origin.row())));
     var members = new ArrayList<PoolMembership.Member>();
     var removed = new ArrayList<String>();
     for (var row : rows) {

@@ -41,8 +41,10 @@ import io.kintsugi.origin.placement.PoolManager;
 import io.kintsugi.origin.registry.CredentialReloader;
 import io.kintsugi.origin.registry.OriginDirectory;
 import io.kintsugi.origin.registry.OriginPreflightCheck;
+import io.kintsugi.origin.registry.OriginRecorder;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginRelocator;
+import io.kintsugi.origin.registry.OriginRestorer;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.kintsugi.origin.registry.RegistryRequestHandler;
 import io.vertx.core.Future;
@@ -124,7 +126,11 @@ public final class OriginVerticle extends VerticleBase {
           var preflightCheck =
               new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
-          new RegistryRequestHandler(env, registry, directory, preflightCheck, views)
+          var restorer = new OriginRestorer(env, registry, directory);
+          var recorder =
+              new OriginRecorder(env, registry, restorer, config().getBoolean("journal", false));
+          recorder.start();
+          new RegistryRequestHandler(env, registry, directory, preflightCheck, views, recorder)
               .registerHandlers();
           views.start();
           pool.start();
@@ -144,13 +150,17 @@ public final class OriginVerticle extends VerticleBase {
                           registry.reconfigureHosts(json);
                           pool.reconfigure(next.pool());
                         })
-                    .onSuccess(_ -> credentialReloader.reopenOutdated());
+                    .onSuccess(_ -> credentialReloader.reopenOutdated())
+                    .onSuccess(_ -> recorder.recordSoon());
               });
-          env.every(RELOAD_INTERVAL, () -> reload(env, directory, credentialReloader));
+          env.every(RELOAD_INTERVAL, () -> reload(env, directory, restorer, credentialReloader));
           env.bus()
               .subscribe(
                   CatalogJournalContract.FENCE_CHANGED,
-                  _ -> reload(env, directory, credentialReloader));
+                  _ -> {
+                    reload(env, directory, restorer, credentialReloader);
+                    recorder.recordSoon();
+                  });
           env.bus()
               .subscribe(
                   OriginContract.DIRECTORY_CHANGED,
@@ -158,7 +168,7 @@ public final class OriginVerticle extends VerticleBase {
                     if (!change.node().equals(env.node())) {
                       directory.heartbeatQuietly();
                       if (change.reconfigured()) {
-                        reload(env, directory, credentialReloader);
+                        reload(env, directory, restorer, credentialReloader);
                       }
                     }
                   });
@@ -197,12 +207,17 @@ public final class OriginVerticle extends VerticleBase {
   /// Ignores a fenced catalog: its definitions may be outdated, and a rebuild must not lose the
   /// origins that it is reading.
   private static void reload(
-      RuntimeEnvironment env, OriginDirectory directory, CredentialReloader credentialReloader) {
+      RuntimeEnvironment env,
+      OriginDirectory directory,
+      OriginRestorer restorer,
+      CredentialReloader credentialReloader) {
     credentialReloader.checkAll();
     env.bus()
         .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
-        .compose(
-            cluster -> cluster.fenceCode() == null ? directory.reload() : Future.succeededFuture())
+        .compose(cluster ->
+            cluster.fenceCode() == null
+                ? restorer.restore().transform(_ -> directory.reload())
+                : Future.succeededFuture())
         .onFailure(cause ->
             LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
   }

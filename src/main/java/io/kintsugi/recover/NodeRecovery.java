@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kintsugi.KintsugiNode;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.output.RebuildPrinter;
+import io.kintsugi.config.ServeOptions;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
@@ -140,7 +141,7 @@ final class NodeRecovery {
     }
     if (journal.state() == FenceCode.READY && !input.request().fromEmpty()) {
       out.println("There is nothing to recover: the database has every change on these disks.");
-      return finish(bus, true);
+      return finish(node, true);
     }
     var rebuild = rebuild(bus);
     // A discarded journal has been changed by the rebuild itself.
@@ -160,7 +161,7 @@ final class NodeRecovery {
       out.println("Run the command without --dry-run to recover.");
       return complete ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_DATA_LOSS;
     }
-    return finish(bus, complete);
+    return finish(node, complete);
   }
 
   /// Remote origins can be read only now, so they may be the first to test the key.
@@ -253,7 +254,12 @@ final class NodeRecovery {
     });
   }
 
-  private int finish(MessageBus bus, boolean complete) {
+  private int finish(KintsugiNode node, boolean complete) {
+    if (!input.request().dryRun()) {
+      node.restoreTlsIdentity();
+      ServeOptions.rememberDisks(input.config().dataDir(), input.diskArguments());
+    }
+    var bus = node.bus();
     var missing = findMissingOrigins(bus);
     printMissingOrigins(missing);
     long unreadable = 0;

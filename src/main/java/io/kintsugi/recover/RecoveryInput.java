@@ -26,9 +26,14 @@ import picocli.CommandLine.ParseResult;
 
 /// What a recovery starts from, after the checks that need no database.
 ///
+/// @param diskArguments those that the recovered node needs
 /// @param serveCommand the command that starts the recovered node
 record RecoveryInput(
-    NodeConfig config, StartRebuild request, DiskSurvey survey, String serveCommand) {
+    NodeConfig config,
+    StartRebuild request,
+    DiskSurvey survey,
+    List<String> diskArguments,
+    String serveCommand) {
   /// Reached only if a mount hangs.
   private static final Duration DISK_TIMEOUT = Duration.ofSeconds(30);
 
@@ -64,11 +69,9 @@ record RecoveryInput(
         arguments.stream()
             .filter(argument -> !removed.contains(ServeOptions.pathOf(argument).toString()))
             .toList();
+    var needed = current.isEmpty() ? arguments : current;
     return new RecoveryInput(
-        config,
-        options.rebuildRequest(),
-        survey,
-        CommandText.of("serve", parsed, current.isEmpty() ? arguments : current));
+        config, options.rebuildRequest(), survey, needed, CommandText.of("serve", parsed, needed));
   }
 
   static StartupException refusal(String reason) {

@@ -21,6 +21,7 @@ import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_HEALTH_O
 import static io.kintsugi.contract.catalog.CatalogRestripeContract.ENQUEUE_RESTRIPES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
@@ -133,7 +134,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  void definitionIsVersionedAndSecretsAreNotJournaled() {
+  void definitionIsVersionedAndSecretsAreJournaledAsConfidentialRows() {
     var first = OriginDefinition.of("nas", OriginKind.SFTP, Map.of("host", "h"));
     var saved = catalog.call(SAVE_DEFINITION, new SaveDefinition(first, "w1.sealed", 0));
     assertThat(saved.version()).isEqualTo(1);
@@ -160,7 +161,10 @@ class CatalogRegistryIT {
     var changes =
         catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 100, 1_000_000));
     assertThat(changes.changes()).anyMatch(change -> change.kind().equals("origin-defined"));
-    assertThat(changes.toString()).doesNotContain("sealed");
+    assertThat(changes.changes())
+        .filteredOn(change -> change.bodyJson().contains("sealed"))
+        .singleElement()
+        .matches(change -> change.kind().equals(ChangeKind.ROW_CHANGED.storedName()));
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
@@ -101,6 +102,11 @@ final class JournalFakeOrigins {
                                 "wrapped-password",
                                 1))
                         .toList())));
+    bus.handle(
+        CatalogRegistryContract.LIST_RECORDED_ORIGINS,
+        _ -> Future.succeededFuture(RecordedOrigins.NONE));
+    bus.handle(
+        OriginRegistryContract.RESTORE_ORIGINS, _ -> Future.succeededFuture(new EmptyResponse()));
     bus.handle(
         OriginRegistryContract.ATTACH_ORIGINS,
         request -> {

@@ -28,11 +28,15 @@ final class NodeRestClient {
       Set.of("Completed", "Cancelled", "Failed", "Unrecoverable");
 
   private final String url;
-  private final HttpClient http =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private final HttpClient http;
 
   NodeRestClient(String url) {
+    this(url, HttpClient.newBuilder());
+  }
+
+  NodeRestClient(String url, HttpClient.Builder client) {
     this.url = url;
+    http = client.version(HttpClient.Version.HTTP_1_1).build();
   }
 
   JsonNode get(String path) throws Exception {

@@ -13,8 +13,8 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
@@ -46,12 +46,10 @@ final class OriginFakeRegistry {
 
   void registerHandlers(MessageBus bus) {
     bus.handle(
-        CatalogRegistryContract.GET_ORIGIN_SECRETS,
-        request -> {
-          var row = definitions.get(request.originId());
-          return Future.succeededFuture(
-              new OriginSecrets(row == null ? null : row.wrappedSecrets()));
-        });
+        CatalogRegistryContract.LIST_RECORDED_ORIGINS,
+        _ -> Future.succeededFuture(RecordedOrigins.NONE));
+    bus.handle(
+        CatalogRegistryContract.RECORD_ORIGINS, _ -> Future.succeededFuture(new EmptyResponse()));
     bus.handle(
         CatalogRegistryContract.LIST_DEFINITIONS,
         _ ->

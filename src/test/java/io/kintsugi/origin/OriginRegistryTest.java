@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -23,6 +24,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
@@ -43,6 +45,9 @@ import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -496,13 +501,49 @@ class OriginRegistryTest {
     assertThat(credentials.toString()).isEqualTo("Secrets[password]");
     assertThat(new CreateOrigin(local("d"), credentials).toString())
         .doesNotContain("correct horse");
-    var ciphertext = cipher.encrypt("nas", credentials);
+    var nas = OriginDefinition.of("nas", OriginKind.SMB, Map.of("host", "nas.example"));
+    var ciphertext = cipher.encrypt(nas, credentials);
     assertThat(ciphertext).startsWith("w1.").doesNotContain("correct").doesNotContain("horse");
-    assertThat(cipher.encrypt("nas", credentials)).isNotEqualTo(ciphertext);
-    assertThat(cipher.decrypt("nas", ciphertext)).isEqualTo(credentials);
-    assertThat(cipher.decrypt("other", ciphertext)).isEqualTo(OriginCredentials.NONE);
+    assertThat(cipher.encrypt(nas, credentials)).isNotEqualTo(ciphertext);
+    assertThat(cipher.decrypt(nas, ciphertext)).isEqualTo(credentials);
+    assertThat(cipher.decrypt(nas.withId("other"), ciphertext)).isEqualTo(OriginCredentials.NONE);
+    var elsewhere = OriginDefinition.of("nas", OriginKind.SMB, Map.of("host", "old.example"));
+    assertThat(cipher.decrypt(elsewhere, ciphertext)).isEqualTo(OriginCredentials.NONE);
     var otherCipher = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
-    assertThat(otherCipher.decrypt("nas", ciphertext)).isEqualTo(OriginCredentials.NONE);
+    assertThat(otherCipher.decrypt(nas, ciphertext)).isEqualTo(OriginCredentials.NONE);
+  }
+
+  @Test
+  void definitionFromMembershipFileGetsNoSecretsOfTheNode() throws Exception {
+    fixture.origin("disk-1").start();
+    var current = Files.writeString(directory.resolve("current"), "current-secret").toString();
+    try (var oldServer = ServerSocketChannel.open()) {
+      oldServer
+          .bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+          .configureBlocking(false);
+      var settings =
+          Map.of(
+              "endpoint",
+              "http://127.0.0.1:" + oldServer.socket().getLocalPort(),
+              "bucket",
+              "old",
+              "access_key_file",
+              current,
+              "secret_key_file",
+              current);
+      var outdated =
+          new DefinitionRow(OriginDefinition.of("cloud", OriginKind.S3, settings), null, 1);
+      fixture.request(OriginRegistryContract.ATTACH_ORIGINS, new AttachOrigins(List.of(outdated)));
+      assertThat(oldServer.accept()).as("connection to the old address").isNull();
+    }
+    assertThat(
+            fixture
+                .request(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins())
+                .origins())
+        .anySatisfy(origin -> assertThat(origin.reason()).contains("not in the membership file"));
+
+    fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", NO_CHANGE));
+    assertThat(ids()).as("after a reload from the catalog").containsExactly("disk-1");
   }
 
   private void moveDisk(String from, String to) throws Exception {

@@ -2,6 +2,7 @@ package io.kintsugi.catalog.cluster;
 
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_NODE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
@@ -9,8 +10,9 @@ import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogTlsContract;
 
-/// Registers the methods for leases, the clock and the nodes of a cluster.
+/// Registers the methods for leases, the clock, the nodes of a cluster and the TLS identity.
 public final class CatalogClusterHandlers {
   private CatalogClusterHandlers() {}
 
@@ -25,6 +27,9 @@ public final class CatalogClusterHandlers {
     var clock = new ClockRepository(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogClockContract.CORRECT_TIMES, IGNORE_FENCE, clock::correct);
     dispatcher.handle(CatalogClockContract.CHECK_CLOCK, IGNORE_FENCE, clock::check);
+    var tls = new TlsIdentityRepository(databases.general());
+    dispatcher.handle(CatalogTlsContract.GET_TLS_IDENTITY, IGNORE_FENCE, tls::get);
+    dispatcher.handle(CatalogTlsContract.SAVE_TLS_IDENTITY, JOURNAL_SYNC, tls::save);
     var nodes = new NodeRepository(databases.leases());
     dispatcher.handle(CatalogNodeContract.RENEW_NODE, IGNORE_FENCE, nodes::renew);
     dispatcher.handle(CatalogNodeContract.LIST_NODE_ROWS, IGNORE_FENCE, nodes::list);

@@ -49,7 +49,7 @@ public final class CatalogGcHandlers {
     dispatcher.handle(
         CatalogGcContract.RECORD_VERIFY_STATS, CHECK_FENCE, safeMode::recordVerifyStats);
     dispatcher.handle(CatalogGcContract.GET_VERIFY_STATS, CHECK_FENCE, safeMode::getVerifyStats);
-    dispatcher.handle(CatalogGcContract.SET_SAFE_MODE, CHECK_FENCE, safeMode::setSafeMode);
+    dispatcher.handle(CatalogGcContract.SET_SAFE_MODE, JOURNAL_ASYNC, safeMode::setSafeMode);
     dispatcher.handle(
         CatalogScanContract.RECORD_ORPHAN_CANDIDATES,
         CHECK_FENCE,

@@ -44,8 +44,9 @@ public final class CatalogOriginHandlers {
   private static void registerRegistry(CatalogDispatcher dispatcher, CatalogDatabases databases) {
     var definitions = new OriginDefinitionRepository(databases.general());
     dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, IGNORE_FENCE, definitions::list);
-    dispatcher.handle(
-        CatalogRegistryContract.GET_ORIGIN_SECRETS, IGNORE_FENCE, definitions::getSecrets);
+    var recorded = new RecordedOriginRepository(databases.general());
+    dispatcher.handle(CatalogRegistryContract.LIST_RECORDED_ORIGINS, IGNORE_FENCE, recorded::list);
+    dispatcher.handle(CatalogRegistryContract.RECORD_ORIGINS, JOURNAL_ASYNC, recorded::record);
     // Cannot wait for the journal, because this may define the first origin.
     dispatcher.handle(CatalogRegistryContract.SAVE_DEFINITION, JOURNAL_ASYNC, definitions::save);
     dispatcher.handle(

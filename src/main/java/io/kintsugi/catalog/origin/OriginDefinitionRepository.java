@@ -14,10 +14,8 @@ import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.GetOriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -34,8 +32,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// Stores the origins defined at run time. Credentials are in a separate table that is never
-/// journaled, so a catalog rebuild needs them from a backup.
+/// Stores the origins defined at run time. Their credentials are in a separate table, which is
+/// journaled in encrypted form.
 public final class OriginDefinitionRepository {
   private static final String COLUMNS = "definition::text, version";
 
@@ -52,7 +50,8 @@ public final class OriginDefinitionRepository {
           + " e AS (DELETE FROM origin_safe_mode WHERE origin_id = $1),"
           + " f AS (DELETE FROM file_root WHERE origin_id = $1),"
           + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
-          + " h AS (DELETE FROM health_override WHERE origin_id = $1)"
+          + " h AS (DELETE FROM health_override WHERE origin_id = $1),"
+          + " i AS (DELETE FROM recorded_origin WHERE origin_id = $1)"
           + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";
 
   private final Database db;
@@ -70,12 +69,6 @@ public final class OriginDefinitionRepository {
                     row ->
                         new DefinitionRow(
                             toDefinition(row), row.getString("wrapped"), row.getLong(1)))));
-  }
-
-  public Future<OriginSecrets> getSecrets(GetOriginSecrets request) {
-    return db.query("SELECT wrapped FROM origin_secret WHERE origin_id = $1", request.originId())
-        .map(rows ->
-            new OriginSecrets(rows.size() == 0 ? null : rows.iterator().next().getString(0)));
   }
 
   private static OriginDefinition toDefinition(Row row) {
@@ -120,7 +113,10 @@ public final class OriginDefinitionRepository {
           }
           var saved = new DefinitionRow(request.definition(), null, version(rows));
           sequencer.addChange(ChangeKind.ORIGIN_DEFINED, StoredOriginMapper.toStored(saved));
-          return saveSecrets(tx, request).map(_ -> saved);
+          return saveSecrets(tx, request)
+              .compose(
+                  _ -> Database.run(tx, "DELETE FROM recorded_origin WHERE origin_id = $1", id))
+              .map(_ -> saved);
         });
   }
 

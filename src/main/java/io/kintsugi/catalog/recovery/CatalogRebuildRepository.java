@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.catalog.origin.RecordedOriginRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
@@ -280,6 +281,8 @@ public final class CatalogRebuildRepository {
                     Database.run(tx, ENQUEUE_MISSED_SHARDS),
                     Database.run(tx, RESET_BUCKET_SEQUENCE),
                     Database.run(tx, TRUNCATE_BEFORE_GAP),
+                    Database.run(tx, REBASE_SAFE_MODE),
+                    Database.run(tx, RecordedOriginRepository.MARK_RECOVERED),
                     Database.run(tx, "DELETE FROM rebuild")))
         .compose(_ -> db.query("ANALYZE version, object, segment, location"))
         .compose(_ -> countContents());

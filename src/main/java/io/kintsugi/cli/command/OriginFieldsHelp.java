@@ -35,7 +35,7 @@ final class OriginFieldsHelp implements IModelTransformer {
       lines.add("  " + kind);
       addNames(lines, "required", kind.requiredSettings());
       addNames(lines, "optional", kind.optionalSettings());
-      addNames(lines, "credentials", kind.credentialNames());
+      addNames(lines, "credentials", kind.storableCredentialNames());
     }
     COMMON_FIELDS.lines().forEach(lines::add);
     command.usageMessage().footer(lines.toArray(String[]::new));

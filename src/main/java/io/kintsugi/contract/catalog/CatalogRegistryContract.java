@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for origins defined at run time, drains, rebalancing and health overrides.
@@ -49,11 +50,13 @@ public final class CatalogRegistryContract {
   public static final RpcMethod<CountUsage, UsageList> COUNT_USAGE =
       new RpcMethod<>("catalog.call.count-usage.v1", CountUsage.class, UsageList.class, 780_000);
 
-  /// Returns an origin's credentials even if the catalog has no definition for it, as after a
-  /// backup was restored into an empty database.
-  public static final RpcMethod<GetOriginSecrets, OriginSecrets> GET_ORIGIN_SECRETS =
+  public static final RpcMethod<ListRecordedOrigins, RecordedOrigins> LIST_RECORDED_ORIGINS =
       new RpcMethod<>(
-          "catalog.call.get-origin-secrets.v1", GetOriginSecrets.class, OriginSecrets.class);
+          "catalog.call.list-recorded-origins.v1",
+          ListRecordedOrigins.class,
+          RecordedOrigins.class);
+  public static final RpcMethod<RecordOrigins, EmptyResponse> RECORD_ORIGINS =
+      new RpcMethod<>("catalog.call.record-origins.v1", RecordOrigins.class, EmptyResponse.class);
 
   public static final RpcMethod<GetHealthOverride, HealthOverrideRow> GET_HEALTH_OVERRIDE =
       new RpcMethod<>(
@@ -81,9 +84,8 @@ public final class CatalogRegistryContract {
   public record DefinitionRow(
       OriginDefinition definition, @Nullable String wrappedSecrets, long version) {}
 
-  /// Saves a definition by compare-and-set; version 0 creates it. Idempotent, and journaled without
-  /// the credentials. Fails with CONFLICT (`what=origin`) on a version mismatch or if the id
-  /// belongs to a removed origin.
+  /// Saves a definition by compare-and-set; version 0 creates it. Idempotent and journaled. Fails
+  /// with CONFLICT (`what=origin`) on a version mismatch or if the id belongs to a removed origin.
   public record SaveDefinition(
       OriginDefinition definition, @Nullable String wrappedSecrets, long expectedVersion) {}
 
@@ -234,10 +236,36 @@ public final class CatalogRegistryContract {
 
   public record OriginUsage(String originId, SpaceUsage usage) {}
 
-  public record GetOriginSecrets(String originId) {}
+  public record ListRecordedOrigins() {}
 
-  /// An origin's encrypted credentials, or null if it has none.
-  public record OriginSecrets(@Nullable String wrappedSecrets) {}
+  /// The origins that depend on a node's configuration, files or environment.
+  ///
+  /// @param origins by id
+  /// @param recoveredIds the origins of a recovered catalog that no node has restored yet
+  public record RecordedOrigins(Map<String, RecordedOrigin> origins, List<String> recoveredIds) {
+    public static final RecordedOrigins NONE = new RecordedOrigins(Map.of(), List.of());
+
+    public RecordedOrigins {
+      origins = Map.copyOf(origins);
+      recoveredIds = List.copyOf(recoveredIds);
+    }
+  }
+
+  /// An origin as its node runs it, with the values of the files and variables that it refers to.
+  ///
+  /// @param row its version is that of the run-time definition, or 0 if there is none
+  public record RecordedOrigin(String node, DefinitionRow row) {}
+
+  /// Stores records, except those whose version is outdated, and deletes the records of origins
+  /// that have left the configuration. Idempotent.
+  ///
+  /// @param restoredIds the recovered origins that the caller has restored
+  public record RecordOrigins(List<RecordedOrigin> origins, List<String> restoredIds) {
+    public RecordOrigins {
+      origins = List.copyOf(origins);
+      restoredIds = List.copyOf(restoredIds);
+    }
+  }
 
   public record GetHealthOverride(String originId) {}
 

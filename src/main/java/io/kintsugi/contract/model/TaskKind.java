@@ -32,6 +32,7 @@ public enum TaskKind implements LabeledEnum {
   MOVE_PLANNING(Scope.NODE, "heal"),
   TREE_CORRUPTION_SYNC(Scope.NODE, "federation"),
   ORIGIN_RELOCATION(Scope.NODE, "origin"),
+  ORIGIN_RECORDING(Scope.NODE, "origin"),
   CREDENTIAL_REFRESH(Scope.NODE, "access"),
   CREDENTIAL_PURGE(Scope.NODE, "access"),
   CLOCK_CHECK(Scope.NODE, "member"),

@@ -1,6 +1,7 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.model.LabeledEnum;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,15 @@ public enum OriginKind implements LabeledEnum {
   /// Enables detection of external changes: `true`, `false`, or a polling interval such as `60s`
   /// for backends without notifications.
   public static final String WATCH = "watch";
+
+  /// The credential that takes the place of the file in `key_file`.
+  public static final String PRIVATE_KEY = "private_key";
+
+  /// The credential that takes the place of the file in `known_hosts`.
+  public static final String HOST_KEYS = "host_keys";
+
+  /// The credential that takes the place of the file in `ca_file`.
+  public static final String CA_CERTIFICATES = "ca_certificates";
 
   private final String required;
   private final String optional;
@@ -61,6 +71,17 @@ public enum OriginKind implements LabeledEnum {
 
   public List<String> credentialNames() {
     return splitNames(credentials);
+  }
+
+  /// Returns the credentials, and those that take the place of other files that settings name.
+  public List<String> storableCredentialNames() {
+    var names = new ArrayList<>(credentialNames());
+    switch (this) {
+      case SFTP -> names.addAll(List.of(PRIVATE_KEY, HOST_KEYS));
+      case S3 -> names.add(CA_CERTIFICATES);
+      default -> {}
+    }
+    return List.copyOf(names);
   }
 
   /// Returns all settings that this kind accepts.

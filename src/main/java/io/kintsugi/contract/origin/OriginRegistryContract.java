@@ -35,6 +35,12 @@ public final class OriginRegistryContract {
       new RpcMethod<>(
           "origin.call.attach-origins.v1", AttachOrigins.class, EmptyResponse.class, 90_000);
 
+  /// Completes a rebuild on this node: the recorded origins that its configuration lacks become
+  /// run-time origins. Responds when that is journaled. Idempotent.
+  public static final RpcMethod<RestoreOrigins, EmptyResponse> RESTORE_ORIGINS =
+      new RpcMethod<>(
+          "origin.call.restore-origins.v1", RestoreOrigins.class, EmptyResponse.class, 90_000);
+
   public static final RpcMethod<DrainOrigin, DrainView> DRAIN_ORIGIN =
       new RpcMethod<>("origin.call.drain-origin.v1", DrainOrigin.class, DrainView.class, 30_000);
   public static final RpcMethod<Rebalance, RebalanceView> REBALANCE =
@@ -54,6 +60,8 @@ public final class OriginRegistryContract {
   /// Addressed with `at(originId)`.
   public static final RpcMethod<GetIoCounters, IoCounters> GET_IO_COUNTERS =
       new RpcMethod<>("origin.call.get-io-counters.v1", GetIoCounters.class, IoCounters.class);
+
+  public record RestoreOrigins() {}
 
   public record AttachOrigins(List<DefinitionRow> definitions) {
     public AttachOrigins {

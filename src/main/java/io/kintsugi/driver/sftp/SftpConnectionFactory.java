@@ -8,13 +8,13 @@ import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.Deadline;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.apache.sshd.client.SshClient;
 import org.apache.sshd.client.auth.UserAuthFactory;
 import org.apache.sshd.client.auth.keyboard.UserAuthKeyboardInteractiveFactory;
@@ -22,9 +22,6 @@ import org.apache.sshd.client.auth.password.PasswordIdentityProvider;
 import org.apache.sshd.client.auth.password.UserAuthPasswordFactory;
 import org.apache.sshd.client.auth.pubkey.UserAuthPublicKeyFactory;
 import org.apache.sshd.client.config.hosts.HostConfigEntryResolver;
-import org.apache.sshd.client.keyverifier.KnownHostsServerKeyVerifier;
-import org.apache.sshd.client.keyverifier.RejectAllServerKeyVerifier;
-import org.apache.sshd.client.keyverifier.ServerKeyVerifier;
 import org.apache.sshd.client.session.ClientSession;
 import org.apache.sshd.client.session.ClientSessionImpl;
 import org.apache.sshd.client.session.SessionFactory;
@@ -77,7 +74,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     client.setFilePasswordProvider(FilePasswordProvider.EMPTY);
     client.setUserAuthFactories(authMethods());
     client.setCipherFactories(List.<NamedFactory<Cipher>>copyOf(CIPHERS));
-    client.setServerKeyVerifier(hostKeyVerifier(settings.knownHosts()));
+    client.setServerKeyVerifier(SftpHostKeys.verifier(settings));
     // The server has no reason to open a channel.
     client.setChannelFactories(List.of());
     client.setSessionFactory(
@@ -104,7 +101,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
 
   private List<UserAuthFactory> authMethods() {
     var methods = new ArrayList<UserAuthFactory>();
-    if (settings.keyFile() != null) {
+    if (settings.keyFile() != null || settings.privateKey() != null) {
       methods.add(UserAuthPublicKeyFactory.INSTANCE);
     }
     if (settings.password() != null) {
@@ -112,13 +109,6 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
       methods.add(UserAuthKeyboardInteractiveFactory.INSTANCE);
     }
     return methods;
-  }
-
-  /// Rejects unknown hosts (no trust on first use), and all hosts while the file is unreadable.
-  private static ServerKeyVerifier hostKeyVerifier(Path knownHosts) {
-    var verifier = new KnownHostsServerKeyVerifier(RejectAllServerKeyVerifier.INSTANCE, knownHosts);
-    return (session, address, key) ->
-        Files.isReadable(knownHosts) && verifier.verifyServerKey(session, address, key);
   }
 
   @Override
@@ -177,19 +167,25 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
 
   private List<KeyPair> loadKeys() throws DriverException {
     var file = settings.keyFile();
-    if (file == null) {
+    var stored = settings.privateKey();
+    if (file == null && stored == null) {
       return List.of();
     }
+    var source = stored == null ? String.valueOf(file) : "the credential private_key";
     var passphrase = settings.passphrase();
     var provider =
         passphrase == null
             ? FilePasswordProvider.EMPTY
             : FilePasswordProvider.of(passphrase.reveal());
-    try (var content = new ByteArrayInputStream(keyReader.read(file))) {
+    try (var content =
+        new ByteArrayInputStream(
+            stored == null
+                ? keyReader.read(Objects.requireNonNull(file))
+                : stored.reveal().getBytes(StandardCharsets.UTF_8))) {
       var keys = new ArrayList<KeyPair>();
       var loaded =
           SecurityUtils.loadKeyPairIdentities(
-              null, NamedResource.ofName(file.toString()), content, provider);
+              null, NamedResource.ofName(source), content, provider);
       if (loaded != null) {
         loaded.forEach(keys::add);
       }
@@ -200,9 +196,11 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
       // The cause is dropped deliberately: its message may contain key material.
       throw new DriverException(
           new DriverError.Misconfigured(
-              "", "cannot read a private key from " + file + ": " + SecretFileReader.describe(e)));
+              "",
+              "cannot read a private key from " + source + ": " + SecretFileReader.describe(e)));
     }
-    throw new DriverException(new DriverError.Misconfigured("", file + " contains no private key"));
+    throw new DriverException(
+        new DriverError.Misconfigured("", source + " contains no private key"));
   }
 
   @Override

@@ -4,7 +4,6 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.file.Files;
 import java.util.concurrent.TimeoutException;
 import org.apache.sshd.common.SshConstants;
 import org.apache.sshd.common.SshException;
@@ -71,9 +70,7 @@ final class SftpErrorMapper {
       case SshConstants.SSH2_DISCONNECT_NO_MORE_AUTH_METHODS_AVAILABLE ->
           "authentication failed for user " + settings.user();
       case SshConstants.SSH2_DISCONNECT_HOST_KEY_NOT_VERIFIABLE ->
-          Files.isReadable(settings.knownHosts())
-              ? "the server's host key does not match any in " + settings.knownHosts()
-              : settings.knownHosts() + " cannot be read, so the host key cannot be verified";
+          SftpHostKeys.describeRejection(settings);
       default -> null;
     };
   }

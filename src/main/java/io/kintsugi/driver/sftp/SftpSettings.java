@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// @param keyFile an OpenSSH or PEM private key; null if only a password is used
 /// @param passphrase null if the key is not encrypted
 /// @param knownHosts an OpenSSH known_hosts file; servers not listed in it are rejected
+/// @param privateKey the content of a key file, which takes the place of `keyFile`
+/// @param hostKeys the content of a known_hosts file, which takes the place of `knownHosts`
 public record SftpSettings(
     String host,
     int port,
@@ -21,12 +23,28 @@ public record SftpSettings(
     @Nullable Path keyFile,
     @Nullable Secret passphrase,
     Path knownHosts,
-    ConnectionPoolSettings pool) {
+    ConnectionPoolSettings pool,
+    @Nullable Secret privateKey,
+    @Nullable String hostKeys) {
   public static final int DEFAULT_PORT = 22;
 
   public SftpSettings {
-    if (password == null && keyFile == null) {
+    if (password == null && keyFile == null && privateKey == null) {
       throw new IllegalArgumentException("a password or a key file is required");
     }
+  }
+
+  /// Creates settings that read the private key and the host keys from files.
+  public SftpSettings(
+      String host,
+      int port,
+      String user,
+      String root,
+      @Nullable Secret password,
+      @Nullable Path keyFile,
+      @Nullable Secret passphrase,
+      Path knownHosts,
+      ConnectionPoolSettings pool) {
+    this(host, port, user, root, password, keyFile, passphrase, knownHosts, pool, null, null);
   }
 }

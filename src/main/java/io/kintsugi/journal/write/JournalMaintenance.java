@@ -44,6 +44,7 @@ public final class JournalMaintenance {
   private final JournalReplicator replicator;
   private final PoolMembershipStore membershipStore;
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
+  private final KeyedSerialExecutor membershipUpdates = new KeyedSerialExecutor();
   private final long snapshotBytes;
   private long lastSnapshotBytes;
 
@@ -84,7 +85,7 @@ public final class JournalMaintenance {
   public Future<Void> run() {
     return tasks.submit(() -> {
       originError = null;
-      return updateMembership()
+      return publishMembership()
           .compose(_ -> listOrigins())
           .compose(this::runIfNeeded)
           .compose(_ -> PeriodicJob.outcome(originError));
@@ -95,7 +96,7 @@ public final class JournalMaintenance {
   /// with one in each usable failure domain if there are fewer.
   public Future<Void> repair() {
     return tasks.submit(() ->
-        updateMembership()
+        publishMembership()
             .compose(_ -> listOrigins())
             .compose(origins -> {
               int copies =
@@ -105,8 +106,9 @@ public final class JournalMaintenance {
             }));
   }
 
+  /// Does not wait for other tasks, since a snapshot can take long.
   public Future<Void> publishMembership() {
-    return tasks.submit(this::updateMembership);
+    return membershipUpdates.submit(this::updateMembership);
   }
 
   /// Syncs first, because a rebuild requires the journal to reach the membership's sequence number.

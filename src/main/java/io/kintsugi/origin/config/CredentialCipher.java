@@ -1,6 +1,7 @@
 package io.kintsugi.origin.config;
 
 import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SecretCipher;
 import io.vertx.core.json.JsonObject;
@@ -11,9 +12,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Encrypts origin credentials with the cluster key for storage in the catalog. Each ciphertext is
-/// bound to its origin id.
+/// bound to its origin id and to the server that may receive the credentials.
 public final class CredentialCipher {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialCipher.class);
+
+  /// The entry that names the server. Ciphertexts of earlier versions lack it.
+  private static final String SERVER = "@server";
 
   private final KeyRing keys;
 
@@ -22,18 +26,20 @@ public final class CredentialCipher {
   }
 
   /// Returns null if there are no credentials.
-  public @Nullable String encrypt(String originId, OriginCredentials credentials) {
+  public @Nullable String encrypt(OriginDefinition definition, OriginCredentials credentials) {
     if (credentials.values().isEmpty()) {
       return null;
     }
-    var json = new JsonObject();
+    var json = new JsonObject().put(SERVER, RemoteAddresses.server(definition));
     credentials.values().forEach(json::put);
     return SecretCipher.wrap(
-        keys, purpose(originId), json.encode().getBytes(StandardCharsets.UTF_8));
+        keys, purpose(definition.id()), json.encode().getBytes(StandardCharsets.UTF_8));
   }
 
-  /// Returns no credentials if decryption fails. The origin then reports them as missing.
-  public OriginCredentials decrypt(String originId, @Nullable String ciphertext) {
+  /// Returns no credentials if decryption fails or they are for another server. The origin then
+  /// reports them as missing.
+  public OriginCredentials decrypt(OriginDefinition definition, @Nullable String ciphertext) {
+    var originId = definition.id();
     if (ciphertext == null) {
       return OriginCredentials.NONE;
     }
@@ -42,6 +48,11 @@ public final class CredentialCipher {
       var values = new HashMap<String, String>();
       new JsonObject(new String(plaintext, StandardCharsets.UTF_8))
           .forEach(entry -> values.put(entry.getKey(), String.valueOf(entry.getValue())));
+      var server = values.remove(SERVER);
+      if (server != null && !server.equals(RemoteAddresses.server(definition))) {
+        LOG.warn("Ignoring credentials that were stored for another server origin={}", originId);
+        return OriginCredentials.NONE;
+      }
       return new OriginCredentials(values);
     } catch (IllegalArgumentException e) {
       LOG.error("Failed to decrypt credentials origin={} error={}", originId, e.getMessage());

@@ -56,7 +56,21 @@ public final class CredentialReferenceCheck {
     }
   }
 
-  private static boolean isSameServer(OriginDefinition a, OriginDefinition b) {
+  /// Fails with INVALID_REQUEST if the origin needs a secret from the node's files or environment.
+  /// Those are current, so they must not go to an address that may be outdated.
+  public static void requireSelfContained(Backend backend) {
+    var definition = backend.definition();
+    if (definition.settings().keySet().stream()
+            .anyMatch(name -> name.endsWith("_env") || isSecret(name))
+        || (usesNodeKey(backend) && !RemoteAddresses.isAws(definition))) {
+      throw invalid(
+          definition,
+          "credentials",
+          "are not in the membership file. Add the origin to the configuration file.");
+    }
+  }
+
+  public static boolean isSameServer(OriginDefinition a, OriginDefinition b) {
     return RemoteAddresses.server(a).equals(RemoteAddresses.server(b));
   }
 
@@ -82,7 +96,7 @@ public final class CredentialReferenceCheck {
   }
 
   /// Without credentials of its own, an S3 origin uses the node's `AWS_*` variables.
-  private static boolean usesNodeKey(Backend backend) {
+  static boolean usesNodeKey(Backend backend) {
     return backend.definition().kind() == OriginKind.S3
         && backend.credentials().values().isEmpty()
         && backend.definition().settings().keySet().stream()

@@ -8,6 +8,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.origin.config.OriginLocationGuard.Backend;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -36,7 +37,7 @@ public final class DriverFactory {
   }
 
   /// The standard variables, used if an S3 origin configures no credentials.
-  private static final Map<String, String> AWS_CREDENTIAL_VARIABLES =
+  static final Map<String, String> AWS_CREDENTIAL_VARIABLES =
       Map.of(
           "access_key", "AWS_ACCESS_KEY_ID",
           "secret_key", "AWS_SECRET_ACCESS_KEY",
@@ -98,6 +99,12 @@ public final class DriverFactory {
     }
   }
 
+  /// Runs [CredentialInliner] with this node's environment. Blocks.
+  public Backend inlineCredentials(
+      Backend backend, OriginCredentials fallback, SecretFileReader files) {
+    return new CredentialInliner(backend, fallback, environment, files).inline();
+  }
+
   private Optional<String> readCredential(
       OriginDefinition definition, String name, SecretFileReader files) {
     var settings = definition.settings();
@@ -114,14 +121,18 @@ public final class DriverFactory {
       return Optional.empty();
     }
     try {
-      var bytes = ByteBuffer.wrap(files.read(Path.of(file)));
-      return Optional.of(StandardCharsets.UTF_8.newDecoder().decode(bytes).toString().strip());
+      return Optional.of(readText(files, Path.of(file)));
     } catch (IOException | InvalidPathException e) {
       throw invalidDefinition(
               definition,
               "credential file " + file + " cannot be read: " + SecretFileReader.describe(e))
           .withCause(e);
     }
+  }
+
+  static String readText(SecretFileReader files, Path file) throws IOException {
+    var bytes = ByteBuffer.wrap(files.read(file));
+    return StandardCharsets.UTF_8.newDecoder().decode(bytes).toString().strip();
   }
 
   private static KintsugiException invalidDefinition(OriginDefinition definition, String problem) {

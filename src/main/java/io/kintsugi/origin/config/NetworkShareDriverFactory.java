@@ -47,22 +47,32 @@ public final class NetworkShareDriverFactory {
         : new MountSettings(path, mountPoint.equals(NO_MOUNT) ? null : Path.of(mountPoint));
   }
 
-  /// By default host keys are read from the current user's `~/.ssh/known_hosts`.
   static SftpSettings sftpSettings(Map<String, String> settings, OriginCredentials credentials) {
     var keyFile = settings.get("key_file");
-    var knownHostsFile = settings.get("known_hosts");
     return new SftpSettings(
         settings.getOrDefault("host", ""),
-        parsePort(settings, SftpSettings.DEFAULT_PORT),
+        sftpPort(settings),
         settings.getOrDefault("user", ""),
         settings.getOrDefault("path", ""),
         optionalSecret(credentials, "password"),
         keyFile == null ? null : Path.of(keyFile),
         optionalSecret(credentials, "passphrase"),
-        knownHostsFile == null
-            ? Path.of(System.getProperty("user.home", "/"), ".ssh", "known_hosts")
-            : Path.of(knownHostsFile),
-        ConnectionPoolSettings.DEFAULT);
+        knownHostsFile(settings),
+        ConnectionPoolSettings.DEFAULT,
+        optionalSecret(credentials, OriginKind.PRIVATE_KEY),
+        credentials.values().get(OriginKind.HOST_KEYS));
+  }
+
+  static int sftpPort(Map<String, String> settings) {
+    return parsePort(settings, SftpSettings.DEFAULT_PORT);
+  }
+
+  /// By default host keys are read from the current user's `~/.ssh/known_hosts`.
+  static Path knownHostsFile(Map<String, String> settings) {
+    var file = settings.get("known_hosts");
+    return file == null
+        ? Path.of(System.getProperty("user.home", "/"), ".ssh", "known_hosts")
+        : Path.of(file);
   }
 
   static SmbSettings smbSettings(Map<String, String> settings, OriginCredentials credentials) {

@@ -34,9 +34,11 @@ record OriginAccessConfig(
           "postgres/data/pg_wal",
           "postgres/password",
           "postgres.uri",
+          "recovered-disks",
           "spool",
           "store-id",
-          "tls");
+          "tls",
+          "tls-store");
 
   static OriginAccessConfig parse(JsonObject config) {
     var dataDir = config.getString("dataDir");

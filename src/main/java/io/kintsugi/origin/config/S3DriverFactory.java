@@ -1,6 +1,7 @@
 package io.kintsugi.origin.config;
 
 import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.Secret;
 import io.kintsugi.driver.s3.S3Driver;
 import io.kintsugi.driver.s3.client.S3DriverSettings;
@@ -35,20 +36,23 @@ public final class S3DriverFactory {
     var token = credentials.values().get("session_token");
     var certificates = settings.get("ca_file");
     var url = endpoint == null ? "https://s3." + region + ".amazonaws.com" : endpoint;
-    return S3DriverSettings.of(
-            URI.create(url),
-            settings.getOrDefault("bucket", ""),
-            normalizePrefix(settings.getOrDefault("prefix", "")),
-            requireSecret(credentials, "access_key"),
-            requireSecret(credentials, "secret_key"))
-        .withRegion(region)
-        .withSessionToken(token == null ? null : new Secret(token))
-        .withPathStyle(parseBoolean(settings, "path_style", endpoint != null))
-        .withCertificates(certificates == null ? null : Path.of(certificates))
-        .withChecksums(
-            parseEnum(ChecksumMode.class, settings, "checksums", ChecksumMode.WHEN_REQUIRED))
-        .withPayloads(
-            parseEnum(PayloadSigning.class, settings, "payloads", PayloadSigning.UNSIGNED));
+    var parsed =
+        S3DriverSettings.of(
+                URI.create(url),
+                settings.getOrDefault("bucket", ""),
+                normalizePrefix(settings.getOrDefault("prefix", "")),
+                requireSecret(credentials, "access_key"),
+                requireSecret(credentials, "secret_key"))
+            .withRegion(region)
+            .withSessionToken(token == null ? null : new Secret(token))
+            .withPathStyle(parseBoolean(settings, "path_style", endpoint != null))
+            .withCertificates(certificates == null ? null : Path.of(certificates))
+            .withChecksums(
+                parseEnum(ChecksumMode.class, settings, "checksums", ChecksumMode.WHEN_REQUIRED))
+            .withPayloads(
+                parseEnum(PayloadSigning.class, settings, "payloads", PayloadSigning.UNSIGNED));
+    var storedCertificates = credentials.values().get(OriginKind.CA_CERTIFICATES);
+    return storedCertificates == null ? parsed : parsed.withCertificateText(storedCertificates);
   }
 
   private static String normalizePrefix(String text) {

@@ -39,6 +39,10 @@ final class NodeIdentityFiles {
     nameFile = dataDirectory == null ? null : Path.of(dataDirectory, NAME_FILE);
   }
 
+  boolean hasDataDirectory() {
+    return nameFile != null;
+  }
+
   Future<Optional<String>> readNodeName() {
     return nameFile == null
         ? Future.succeededFuture(Optional.empty())

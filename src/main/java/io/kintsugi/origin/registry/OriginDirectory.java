@@ -6,6 +6,9 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListOriginOwners;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwners;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListRecordedOrigins;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -58,6 +61,7 @@ public final class OriginDirectory {
   private final NodeIdentityFiles files;
   private final DiskIdentifier diskIdentifier;
   private final boolean clustered;
+  private final boolean offline;
   private final @Nullable String zone;
   private final Runnable onStateChanged;
 
@@ -82,6 +86,7 @@ public final class OriginDirectory {
   private Future<Void> runningHeartbeat = Future.succeededFuture();
   private @Nullable Promise<Void> nextHeartbeat;
   private @Nullable String formerName;
+  private boolean newDataDirectory;
   private boolean started;
   private boolean stopping;
   private boolean stopped;
@@ -101,9 +106,8 @@ public final class OriginDirectory {
     this.registry = registry;
     this.onStateChanged = onStateChanged;
     files = new NodeIdentityFiles(vertx, config.getString("dataDir"));
-    diskIdentifier =
-        new DiskIdentifier(
-            env, vertx, keys, config.getString("dataDir"), config.getBoolean("offline", false));
+    offline = config.getBoolean("offline", false);
+    diskIdentifier = new DiskIdentifier(env, vertx, keys, config.getString("dataDir"), offline);
     clustered = config.getBoolean("clustered", env.bus().isClustered());
     zone = config.getString("zone");
   }
@@ -127,13 +131,14 @@ public final class OriginDirectory {
     return Future.all(directory, recordedName)
         .compose(_ -> {
           var owners = directory.result().owners();
+          newDataDirectory = files.hasDataDirectory() && recordedName.result().isEmpty();
           formerName =
               OriginOwnershipPolicy.formerName(
                   env.node(), recordedName.result().orElse(null), clustered, owners);
           return validate(fromConfigFile, owners).compose(file -> claimAtStartup(file, owners));
         })
         .compose(_ ->
-            recordedName.result().equals(Optional.of(env.node()))
+            offline || recordedName.result().equals(Optional.of(env.node()))
                 ? Future.succeededFuture()
                 : files.writeNodeName(env.node()))
         .compose(_ -> registry.deployAll())
@@ -147,6 +152,20 @@ public final class OriginDirectory {
           }
           return heartbeat().onSuccess(_ -> notifyPeers(false));
         });
+  }
+
+  boolean isClustered() {
+    return clustered;
+  }
+
+  /// Returns whether this is the first start on the data directory. An offline run does not count.
+  boolean isNewDataDirectory() {
+    return newDataDirectory;
+  }
+
+  /// Returns whether the marker at a local disk's path names that origin.
+  Future<Boolean> isInPlace(OriginDefinition disk) {
+    return files.readMarkerId(disk).map(id -> id.equals(Optional.of(disk.id())));
   }
 
   private boolean isOwn(OriginOwner owner) {
@@ -281,6 +300,13 @@ public final class OriginDirectory {
     useConfiguredIds(file);
     return registry
         .load(file.origins())
+        .compose(_ ->
+            clustered
+                ? Future.succeededFuture(RecordedOrigins.NONE)
+                : env.bus()
+                    .request(
+                        CatalogRegistryContract.LIST_RECORDED_ORIGINS, new ListRecordedOrigins()))
+        .compose(registry::loadRecovered)
         .compose(_ -> {
           adoptedIds.addAll(originIds(owners, this::isOwn));
           return adoptUnownedDisks(originIds(owners, owner -> !isOwn(owner)));
@@ -319,7 +345,7 @@ public final class OriginDirectory {
     if (entry.isHostedHere() || configuredIds.containsKey(id)) {
       return true;
     }
-    return entry.version() > 0
+    return (entry.version() > 0 || entry.isProvisional())
         && (!clustered || entry.definition().kind().isShared() || adoptedIds.contains(id));
   }
 
@@ -327,6 +353,11 @@ public final class OriginDirectory {
   Future<Void> adopt(String id) {
     adoptedIds.add(id);
     return heartbeat();
+  }
+
+  /// Lets the next reload claim an origin that this node has defined in the catalog.
+  void expect(String id) {
+    adoptedIds.add(id);
   }
 
   /// Applies the definitions and drains in the catalog, and claims new origins.
@@ -491,7 +522,7 @@ public final class OriginDirectory {
       return;
     }
     entry.clearOwner();
-    if (entry.version() == 0 && !configuredIds.containsKey(id)) {
+    if (entry.version() == 0 && !entry.isProvisional() && !configuredIds.containsKey(id)) {
       registry.remove(id);
     }
   }

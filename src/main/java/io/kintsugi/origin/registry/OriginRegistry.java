@@ -6,9 +6,9 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.GetOriginSecrets;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
@@ -22,6 +22,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.origin.config.CredentialCipher;
+import io.kintsugi.origin.config.CredentialReferenceCheck;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.OriginDefinitionMerger;
@@ -252,6 +253,18 @@ public final class OriginRegistry {
         });
   }
 
+  /// Loads the origins of a recovery that [OriginRestorer] has not completed, without deploying
+  /// them. The fence is lifted only once they have been read, and nothing can be stored before.
+  Future<Void> loadRecovered(RecordedOrigins recorded) {
+    var loads =
+        recorded.recoveredIds().stream()
+            .map(recorded.origins()::get)
+            .filter(Objects::nonNull)
+            .map(record -> applyProvisional(record.row()))
+            .toList();
+    return Future.all(loads).mapEmpty();
+  }
+
   /// Returns the ids whose definition the file adds, changes or deletes.
   Set<String> findAffected(ConfiguredOrigins configured) {
     var ids = new TreeSet<>(configuredIds);
@@ -383,7 +396,10 @@ public final class OriginRegistry {
   /// A misconfigured local disk from the configuration file fails startup, before data is written
   /// elsewhere. Other origins, which may only lack a credential, do not.
   private Future<?> deployAtStartup(OriginRegistryEntry entry) {
-    boolean required = entry.version() == 0 && entry.definition().kind() == OriginKind.LOCAL;
+    boolean required =
+        entry.version() == 0
+            && !entry.isProvisional()
+            && entry.definition().kind() == OriginKind.LOCAL;
     return required ? deploy(entry) : deploy(entry).otherwise(cause -> null);
   }
 
@@ -435,9 +451,12 @@ public final class OriginRegistry {
 
   SaveDefinition toSaveRequest(
       OriginDefinition definition, OriginCredentials credentials, long expectedVersion) {
-    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataDir"));
     return new SaveDefinition(
-        relative, cipher.encrypt(definition.id(), credentials), expectedVersion);
+        toStoredForm(definition), cipher.encrypt(definition, credentials), expectedVersion);
+  }
+
+  OriginDefinition toStoredForm(OriginDefinition definition) {
+    return OriginDefinitionMerger.relativize(definition, config.getString("dataDir"));
   }
 
   private static Set<String> ids(OriginRows rows, boolean removed) {
@@ -454,11 +473,12 @@ public final class OriginRegistry {
     if (existing == null) {
       existing = new OriginRegistryEntry(definition, row.version());
       entries.put(definition.id(), existing);
-    } else if (existing.version() == 0) {
+    } else if (existing.version() == 0 && !existing.isProvisional()) {
       warnIfOverridden(existing.definition(), definition);
     }
-    var credentials = cipher.decrypt(definition.id(), row.wrappedSecrets());
-    return existing.update(definition, credentials, row.version());
+    existing.confirm();
+    return existing.update(
+        definition, cipher.decrypt(definition, row.wrappedSecrets()), row.version());
   }
 
   private static void warnIfOverridden(OriginDefinition fromConfigFile, OriginDefinition stored) {
@@ -478,13 +498,75 @@ public final class OriginRegistry {
     }
   }
 
-  /// Registers an origin that a rebuild has discovered, unless its definition is already known.
+  /// Registers an origin that a rebuild has discovered, unless its definition is already known. It
+  /// is opened with the credentials that came with the definition, and with no others.
   Future<Void> attach(DefinitionRow row) {
-    var id = row.definition().id();
-    return attachDefinition(row)
-        .compose(_ ->
-            env.bus().request(CatalogRegistryContract.GET_ORIGIN_SECRETS, new GetOriginSecrets(id)))
-        .compose(secrets -> applyRestoredCredentials(id, secrets.wrappedSecrets()));
+    return applyProvisional(row)
+        .compose(changed ->
+            changed ? redeploy(require(row.definition().id())) : Future.<Void>succeededFuture())
+        .otherwiseEmpty()
+        .onComplete(_ -> onStateChanged.run());
+  }
+
+  /// Returns whether the origin must be reopened. A definition that is at least as new stays, and
+  /// takes from the row only the credentials that it has lost.
+  private Future<Boolean> applyProvisional(DefinitionRow row) {
+    var offered = toBackend(row);
+    var id = offered.definition().id();
+    boolean isNew = !entries.containsKey(id);
+    var entry = entries.computeIfAbsent(id, _ -> new OriginRegistryEntry(offered.definition(), 0));
+    if (isNew
+        || row.version() > entry.version()
+        || (row.version() == entry.version() && entry.isProvisional())) {
+      return entry.updateProvisionally(offered, row.version()).map(true);
+    }
+    var current = new Backend(entry.definition(), entry.credentials());
+    return withLostValues(current, offered)
+        .compose(completed ->
+            completed.equals(current)
+                ? Future.succeededFuture(false)
+                : entry.updateProvisionally(completed, entry.version()).map(true));
+  }
+
+  /// Returns `current` if its files and variables can be read, and otherwise makes it independent
+  /// of them with the help of `earlier`.
+  Future<Backend> withLostValues(Backend current, @Nullable Backend earlier) {
+    var readable = inlineCredentials(current, null);
+    var completed = inlineCredentials(current, earlier);
+    return Future.all(readable, completed)
+        .map(_ -> readable.result().equals(completed.result()) ? current : completed.result());
+  }
+
+  /// Reverses [#toSaveRequest].
+  Backend toBackend(DefinitionRow row) {
+    var definition = resolvePath(row).definition();
+    return new Backend(definition, cipher.decrypt(definition, row.wrappedSecrets()));
+  }
+
+  /// Replaces references to files and variables with their values, under the limits that apply when
+  /// the origin is opened.
+  ///
+  /// @param earlier supplies the values that cannot be read, if it is for the same server
+  Future<Backend> inlineCredentials(Backend backend, @Nullable Backend earlier) {
+    var definition = backend.definition();
+    if (definition.kind().credentialNames().isEmpty()) {
+      return Future.succeededFuture(backend);
+    }
+    var fallback =
+        earlier != null && CredentialReferenceCheck.isSameServer(earlier.definition(), definition)
+            ? earlier.credentials()
+            : OriginCredentials.NONE;
+    var origins = refreshKnownOrigins();
+    var files = guard.secretFileReader(definition, () -> origins);
+    return vertx
+        .executeBlocking(
+            () -> Optional.of(driverFactory.inlineCredentials(backend, fallback, files)), false)
+        .map(inlined -> Objects.requireNonNull(inlined).orElseThrow());
+  }
+
+  /// Returns the origin's definition in this node's configuration, or null.
+  @Nullable OriginDefinition findConfigured(String id) {
+    return configuredDefinitions.stream().filter(d -> d.id().equals(id)).findFirst().orElse(null);
   }
 
   /// Reopens an origin that lacked its credentials until a backup was restored. A restore does not
@@ -494,27 +576,12 @@ public final class OriginRegistry {
     if (entry == null || lockedIds.contains(id) || !entry.credentials().values().isEmpty()) {
       return Future.succeededFuture();
     }
-    var credentials = cipher.decrypt(id, wrappedSecrets);
+    var credentials = cipher.decrypt(entry.definition(), wrappedSecrets);
     if (credentials.values().isEmpty()) {
       return Future.succeededFuture();
     }
     return entry
         .update(entry.definition(), credentials, entry.version())
-        .compose(_ -> redeploy(entry))
-        .otherwiseEmpty()
-        .onComplete(_ -> onStateChanged.run());
-  }
-
-  private Future<Void> attachDefinition(DefinitionRow row) {
-    var id = row.definition().id();
-    var existing = entries.get(id);
-    if (existing != null && existing.version() >= row.version()) {
-      return Future.succeededFuture();
-    }
-    // The journal has no credentials, so keep those of an outdated catalog.
-    var entry = entries.computeIfAbsent(id, _ -> new OriginRegistryEntry(row.definition(), 0));
-    return entry
-        .update(resolvePath(row).definition(), entry.credentials(), row.version())
         .compose(_ -> redeploy(entry))
         .otherwiseEmpty()
         .onComplete(_ -> onStateChanged.run());
@@ -530,17 +597,21 @@ public final class OriginRegistry {
             var id = row.definition().id();
             var existing = entries.get(id);
             if (!lockedIds.contains(id)
-                && (existing == null || existing.version() != row.version())) {
+                && (existing == null
+                    || existing.version() != row.version()
+                    || existing.isProvisional())) {
               boolean reopen =
                   existing == null
                       || OriginDefinitionMerger.requiresReopen(
-                          existing.definition(), row.definition());
+                          existing.definition(), row.definition())
+                      || !existing.credentials().equals(toBackend(row).credentials());
               updates.add(applyStored(row));
               reopenById.put(id, reopen);
             } else {
               updates.add(applyRestoredCredentials(id, row.wrappedSecrets()));
             }
           }
+          updates.add(discardProvisional());
           var drainingIds =
               stored.drains().stream().map(Drain::originId).collect(Collectors.toSet());
           entries.values().stream()
@@ -563,6 +634,27 @@ public final class OriginRegistry {
         .onSuccess(_ -> onStateChanged.run());
   }
 
+  /// Drops the provisional definitions that the catalog has not confirmed. The origin of another
+  /// node returns with the next heartbeat.
+  private Future<Void> discardProvisional() {
+    var discarded = new ArrayList<Future<Void>>();
+    for (var entry : List.copyOf(entries.values())) {
+      var id = entry.definition().id();
+      if (entry.isProvisional() && !lockedIds.contains(id)) {
+        var configured = findConfigured(id);
+        entry.confirm();
+        discarded.add(
+            configured == null
+                ? remove(id)
+                : entry
+                    .update(configured, OriginCredentials.NONE, 0)
+                    .compose(_ -> redeploy(entry))
+                    .otherwiseEmpty());
+      }
+    }
+    return Future.all(discarded).mapEmpty();
+  }
+
   /// A removed file origin leaves no tombstone row, because it has no marker that could reappear.
   private static boolean isRemoved(OriginRegistryEntry entry, StoredOrigins stored) {
     var definition = entry.definition();
@@ -576,7 +668,14 @@ public final class OriginRegistry {
     if (!definition.enabled() || !entry.isHostedHere()) {
       return Future.succeededFuture();
     }
-    return openDriver(definition, entry.credentials())
+    return Future.succeededFuture()
+        .compose(_ -> {
+          if (entry.isProvisional()) {
+            CredentialReferenceCheck.requireSelfContained(
+                new Backend(definition, entry.credentials()));
+          }
+          return openDriver(definition, entry.credentials());
+        })
         .compose(driver -> deploy(entry, driver))
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);

@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.origin.config.OriginLocationGuard.Backend;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -26,6 +27,7 @@ final class OriginRegistryEntry {
   private @Nullable String deployFailure;
   private SpaceUsage usage = SpaceUsage.NONE;
   private long version;
+  private boolean provisional;
   private boolean draining;
   private @Nullable String owner;
   private @Nullable String zone;
@@ -57,6 +59,21 @@ final class OriginRegistryEntry {
 
   OriginCredentials credentials() {
     return credentials;
+  }
+
+  /// Returns whether the definition serves only a recovery, until the catalog confirms it. It may
+  /// come from an outdated membership file.
+  boolean isProvisional() {
+    return provisional;
+  }
+
+  Future<Void> updateProvisionally(Backend backend, long newVersion) {
+    provisional = true;
+    return update(backend.definition(), backend.credentials(), newVersion);
+  }
+
+  void confirm() {
+    provisional = false;
   }
 
   String source() {

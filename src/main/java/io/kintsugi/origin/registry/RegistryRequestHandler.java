@@ -57,18 +57,21 @@ public final class RegistryRequestHandler {
   private final OriginDirectory directory;
   private final OriginPreflightCheck preflightCheck;
   private final OriginViewBuilder views;
+  private final OriginRecorder recorder;
 
   public RegistryRequestHandler(
       RuntimeEnvironment env,
       OriginRegistry registry,
       OriginDirectory directory,
       OriginPreflightCheck preflightCheck,
-      OriginViewBuilder views) {
+      OriginViewBuilder views,
+      OriginRecorder recorder) {
     this.env = env;
     this.registry = registry;
     this.directory = directory;
     this.preflightCheck = preflightCheck;
     this.views = views;
+    this.recorder = recorder;
   }
 
   public void registerHandlers() {
@@ -122,8 +125,16 @@ public final class RegistryRequestHandler {
     return change.onSuccess(_ -> directory.reportReconfiguration());
   }
 
+  /// In a cluster, only a node's own configuration gives it a configured disk.
   private Future<EmptyResponse> attach(AttachOrigins request) {
-    return Future.all(request.definitions().stream().map(registry::attach).toList())
+    return Future.all(
+            request.definitions().stream()
+                .filter(row ->
+                    !directory.isClustered()
+                        || row.version() > 0
+                        || row.definition().kind().isShared())
+                .map(registry::attach)
+                .toList())
         .compose(_ -> directory.claimUnowned())
         .map(new EmptyResponse());
   }
@@ -143,32 +154,42 @@ public final class RegistryRequestHandler {
       throw conflict("Origin " + id + " already exists", "Choose another id.");
     }
     requireNoOverlap(definition);
-    return registry.runExclusive(
-        id,
-        () ->
-            admit(new Backend(definition, request.credentials()), null)
-                .compose(_ -> registry.openDriver(definition, request.credentials()))
-                .compose(driver ->
-                    preflightCheck
-                        .check(definition, driver)
-                        .compose(_ -> registry.save(definition, request.credentials(), 0))
-                        .onFailure(_ -> preflightCheck.closeQuietly(driver))
-                        .compose(version -> {
-                          var entry = new OriginRegistryEntry(definition, version);
-                          registry.add(entry);
-                          LOG.info(
-                              "Origin added origin={} location={}",
-                              id,
-                              DriverFactory.location(definition));
-                          return entry
-                              .update(definition, request.credentials(), version)
-                              .compose(_ -> directory.adopt(id))
-                              .onFailure(_ -> preflightCheck.closeQuietly(driver))
-                              .compose(_ -> deployIfOwned(entry, driver))
-                              .onFailure(cause ->
-                                  entry.onDeployFailed(KintsugiException.from(cause).text()));
-                        }))
-                .compose(_ -> views.build(id)));
+    return registry
+        .runExclusive(
+            id,
+            () ->
+                admit(new Backend(definition, request.credentials()), null)
+                    .compose(_ -> registry.openDriver(definition, request.credentials()))
+                    .compose(driver ->
+                        preflightCheck
+                            .check(definition, driver)
+                            .compose(_ -> registry.save(definition, request.credentials(), 0))
+                            .onFailure(_ -> preflightCheck.closeQuietly(driver))
+                            .compose(version -> {
+                              var entry = new OriginRegistryEntry(definition, version);
+                              registry.add(entry);
+                              LOG.info(
+                                  "Origin added origin={} location={}",
+                                  id,
+                                  DriverFactory.location(definition));
+                              return entry
+                                  .update(definition, request.credentials(), version)
+                                  .compose(_ -> directory.adopt(id))
+                                  .onFailure(_ -> preflightCheck.closeQuietly(driver))
+                                  .compose(_ -> deployIfOwned(entry, driver))
+                                  .onFailure(cause ->
+                                      entry.onDeployFailed(KintsugiException.from(cause).text()));
+                            })))
+        .compose(_ -> awaitJournal(definition))
+        .compose(_ -> views.build(id));
+  }
+
+  /// Waits until a rebuild would find a remote origin's address and credentials. It runs after the
+  /// origin has been reopened, because the journal may have no other origin that works.
+  private Future<Void> awaitJournal(OriginDefinition definition) {
+    return definition.kind().credentialNames().isEmpty()
+        ? Future.succeededFuture()
+        : recorder.recordAndPublish();
   }
 
   private Future<Void> admit(Backend backend, @Nullable Backend previous) {
@@ -203,8 +224,17 @@ public final class RegistryRequestHandler {
 
   private static void validateCredentials(
       OriginDefinition definition, OriginCredentials credentials) {
-    var validNames = definition.kind().credentialNames();
-    for (var name : credentials.values().keySet()) {
+    var validNames = definition.kind().storableCredentialNames();
+    for (var credential : credentials.values().entrySet()) {
+      var name = credential.getKey();
+      if (credential.getValue().length() > OriginCredentials.MAX_VALUE_CHARS) {
+        throw KintsugiException.of(
+            FailureCode.INVALID_REQUEST,
+            "Credential '%s' is longer than %d characters"
+                .formatted(name, OriginCredentials.MAX_VALUE_CHARS),
+            "field",
+            "credentials." + name);
+      }
       if (!validNames.contains(name)) {
         throw KintsugiException.of(
             FailureCode.INVALID_REQUEST,
@@ -235,6 +265,10 @@ public final class RegistryRequestHandler {
     if (!DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()))) {
       requireNoOverlap(definition);
     }
+    // Judged by the request, so that its retry waits too.
+    var settings = request.change().settings();
+    boolean changesAccess =
+        request.change().credentials() != null || (settings != null && !settings.isEmpty());
     boolean needsReopen =
         OriginDefinitionMerger.requiresReopen(entry.definition(), definition)
             || !credentials.equals(entry.credentials())
@@ -252,6 +286,8 @@ public final class RegistryRequestHandler {
           LOG.info("Origin changed origin={}", id);
           return registry.reload();
         })
+        .compose(_ -> changesAccess ? awaitJournal(definition) : Future.succeededFuture())
+        .onSuccess(_ -> recorder.recordSoon())
         .compose(_ -> views.build(id));
   }
 

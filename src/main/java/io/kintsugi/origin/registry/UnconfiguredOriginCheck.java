@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListRecordedOrigins;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
@@ -37,7 +38,9 @@ final class UnconfiguredOriginCheck {
     var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
-    return Future.all(cluster, rows, definitions)
+    var recorded =
+        bus.request(CatalogRegistryContract.LIST_RECORDED_ORIGINS, new ListRecordedOrigins());
+    return Future.all(cluster, rows, definitions, recorded)
         .map(_ -> {
           var unconfigured = new TreeSet<String>();
           rows.result().rows().stream()
@@ -47,6 +50,7 @@ final class UnconfiguredOriginCheck {
           int readyCount = unconfigured.size();
           fromConfigFile.forEach(definition -> unconfigured.remove(definition.id()));
           definitions.result().rows().forEach(row -> unconfigured.remove(row.definition().id()));
+          recorded.result().recoveredIds().forEach(unconfigured::remove);
           if (unconfigured.isEmpty() || cluster.result().empty()) {
             return null;
           }

@@ -41,7 +41,7 @@ public final class JournalFileStore {
       JournalRecord.HEADER_BYTES + JournalRecord.MAX_BODY_BYTES + JournalRecord.TRAILER_BYTES;
 
   private static final int PAGE_ENTRIES = 1000;
-  private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
+  private static final int MAX_MEMBERSHIP_BYTES = 1024 * 1024;
 
   /// Zeros written ahead of the last record, so that deletions can still be journaled on a full
   /// disk.

@@ -74,7 +74,7 @@ class ApiContractTest {
   void originSchemasListEverySettingAndCredential() {
     var credentials =
         Arrays.stream(OriginKind.values())
-            .flatMap(kind -> kind.credentialNames().stream())
+            .flatMap(kind -> kind.storableCredentialNames().stream())
             .toList();
     for (var schema : new String[] {"CreateOriginRequest", "OriginChange"}) {
       var fields = fields(schema);

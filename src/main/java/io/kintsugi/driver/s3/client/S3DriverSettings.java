@@ -2,6 +2,9 @@ package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.UntrustedText;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.net.PemTrustOptions;
+import io.vertx.core.net.TrustOptions;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param region the signing region, until the server reports another
 /// @param prefix ends in `/`, or is empty for the whole bucket
 /// @param pathStyle true to put the bucket in the path instead of the host name
-/// @param certificates a PEM file of certificate authorities that replaces the default trust store
+/// @param certificates the certificate authorities that replace the default trust store
 /// @param payloads whether large bodies are signed over plain HTTP
 /// @param checksums whether uploads carry a SHA-256 for the server to store
 /// @param multipartBytes streamed objects above this size use multipart uploads
@@ -33,7 +36,7 @@ public record S3DriverSettings(
     Secret secretKey,
     @Nullable Secret sessionToken,
     boolean pathStyle,
-    @Nullable Path certificates,
+    @Nullable TrustOptions certificates,
     PayloadSigning payloads,
     ChecksumMode checksums,
     long multipartBytes,
@@ -109,7 +112,7 @@ public record S3DriverSettings(
     private Secret secretKey;
     private @Nullable Secret sessionToken;
     private boolean pathStyle;
-    private @Nullable Path certificates;
+    private @Nullable TrustOptions certificates;
     private PayloadSigning payloads;
     private ChecksumMode checksums;
     private long multipartBytes;
@@ -175,8 +178,14 @@ public record S3DriverSettings(
     return with(builder -> builder.pathStyle = value);
   }
 
-  public S3DriverSettings withCertificates(@Nullable Path value) {
-    return with(builder -> builder.certificates = value);
+  public S3DriverSettings withCertificates(@Nullable Path pemFile) {
+    var trust = pemFile == null ? null : new PemTrustOptions().addCertPath(pemFile.toString());
+    return with(builder -> builder.certificates = trust);
+  }
+
+  public S3DriverSettings withCertificateText(String pem) {
+    var trust = new PemTrustOptions().addCertValue(Buffer.buffer(pem));
+    return with(builder -> builder.certificates = trust);
   }
 
   public S3DriverSettings withPayloads(PayloadSigning value) {

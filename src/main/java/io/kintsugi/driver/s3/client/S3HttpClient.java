@@ -15,7 +15,6 @@ import io.vertx.core.http.HttpClientResponse;
 import io.vertx.core.http.HttpClosedException;
 import io.vertx.core.http.PoolOptions;
 import io.vertx.core.http.RequestOptions;
-import io.vertx.core.net.PemTrustOptions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Locale;
@@ -102,7 +101,7 @@ public final class S3HttpClient {
             .setDecompressionSupported(false);
     var certificates = settings.certificates();
     if (certificates != null) {
-      options.setTrustOptions(new PemTrustOptions().addCertPath(certificates.toString()));
+      options.setTrustOptions(certificates);
     }
     return options;
   }
