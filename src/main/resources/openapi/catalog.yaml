@@ -67,7 +67,7 @@ components:
         state:
           type: string
           description: The fence state; ready means that the catalog is in service
-          enum: [ready, checking, unfounded, lost, behind, forked, other-cluster, rebuilding]
+          enum: [ready, checking, unfounded, lost, behind, forked, other-cluster, rebuilding, damaged]
         reason: {type: [string, "null"], description: Why the catalog is fenced; otherwise null}
         journal_seq:
           type: integer

@@ -107,7 +107,7 @@ final class ConfigReloader {
         .filter(name -> !next.logLevels().containsKey(name))
         .forEach(LoggingConfigurator::resetLevel);
     LoggingConfigurator.apply(next.node(), next.logFormat(), next.logLevels());
-    node.setShutdown(next.shutdown());
+    node.setConfig(next);
     VERTICLES.forEach(verticle -> node.reconfigure(verticle, next));
   }
 

@@ -50,6 +50,7 @@ final class DeploymentReporter {
 
   private synchronized void record(
       VerticleDeploymentConfig.Entry entry, String state, @Nullable String problem) {
+    verticles.removeIf(previous -> previous.name().equals(entry.name()));
     verticles.add(
         new VerticleState(
             entry.name(),

@@ -8,7 +8,6 @@ import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.SecretFile;
-import io.kintsugi.config.ShutdownConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
@@ -36,6 +35,7 @@ import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.DataDirectoryLock;
+import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.web.HttpServerRegistry;
@@ -55,17 +55,19 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,9 +85,13 @@ public final class KintsugiNode {
   /// What a catalog rebuild needs. None of these opens a listener.
   private static final List<String> OFFLINE_VERTICLES = List.of("catalog", "origin", "journal");
 
+  /// These keep running while the database is replaced, so that the listeners stay open.
+  private static final List<String> DATABASE_INDEPENDENT_VERTICLES =
+      List.of("rest", "grpc", "s3", "member", "metrics", "cache", "control", "worker");
+
   private record Deployment(String name, String id) {}
 
-  private final NodeConfig config;
+  private volatile NodeConfig config;
 
   /// Distinguishes this process from earlier runs of the same node.
   private final String processInstanceId = UUID.randomUUID().toString();
@@ -97,10 +103,11 @@ public final class KintsugiNode {
   private final Vertx vertx;
   private boolean journalEnabled;
   private boolean offline;
-  private volatile ShutdownConfig shutdown;
+  private volatile @Nullable DatabaseSupervisor supervisor;
   private volatile @Nullable TlsCertificate presentedCertificate;
-  private final Deque<Deployment> deployments = new ArrayDeque<>();
-  private final Map<String, VerticleDeploymentConfig.Entry> runningEntries = new HashMap<>();
+  private final Deque<Deployment> deployments = new ConcurrentLinkedDeque<>();
+  private final Map<String, VerticleDeploymentConfig.Entry> runningEntries =
+      new ConcurrentHashMap<>();
   private final DeploymentReporter reporter;
   private final TlsIdentityKeeper tlsIdentity;
 
@@ -114,7 +121,6 @@ public final class KintsugiNode {
     this.storeGuard = storeGuard;
     this.membership = membership;
     this.config = config;
-    shutdown = config.shutdown();
     this.lock = lock;
     this.postgres = postgres;
     this.vertx = vertx;
@@ -127,21 +133,48 @@ public final class KintsugiNode {
   ///
   /// @param cancelled aborts the startup when it completes
   static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
-    return start(config, cancelled, /* offline= */ false);
+    return startWithUsableDatabase(config, cancelled, /* offline= */ false);
   }
 
   /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
   /// origin is initialized or written to.
-  public static KintsugiNode startOffline(NodeConfig config, Future<Void> cancelled) {
-    return start(config, cancelled, /* offline= */ true);
+  ///
+  /// @param dryRun fails instead of setting a damaged embedded database aside
+  public static KintsugiNode startOffline(
+      NodeConfig config, Future<Void> cancelled, boolean dryRun) {
+    return dryRun
+        ? start(config, cancelled, /* offline= */ true, null)
+        : startWithUsableDatabase(config, cancelled, /* offline= */ true);
   }
 
-  private static KintsugiNode start(NodeConfig config, Future<Void> cancelled, boolean offline) {
+  /// Starts again with a new embedded database if the old one was the reason for a failure.
+  private static KintsugiNode startWithUsableDatabase(
+      NodeConfig config, Future<Void> cancelled, boolean offline) {
+    if (config.postgresUri() != null || (config.cluster() != null && !offline)) {
+      return start(config, cancelled, offline, null);
+    }
+    var replacer = new DatabaseReplacer(config);
+    try {
+      return start(config, cancelled, offline, replacer);
+    } catch (DatabaseSetupException e) {
+      replacer.replaceAfterFailedStart(e, offline);
+      return start(config, cancelled, offline, replacer);
+    }
+  }
+
+  private static KintsugiNode start(
+      NodeConfig config,
+      Future<Void> cancelled,
+      boolean offline,
+      @Nullable DatabaseReplacer replacer) {
     var deploymentConfig = VerticleDeploymentConfig.read(config.verticlesFile());
     requireClusterVerticles(config, deploymentConfig);
     var keyCheck = new ClusterKeyCheck(config);
     keyCheck.checkDisks(cancelled);
     createDataDirectory(config.dataDir());
+    if (replacer != null && !offline) {
+      replacer.prepareStart();
+    }
     boolean embedded = config.postgresUri() == null;
     // The embedded server acquires the lock itself.
     var lock = embedded ? null : DataDirectoryLock.acquire(config.dataDir());
@@ -158,6 +191,10 @@ public final class KintsugiNode {
       }
       installSuppliedClusterKey(config);
       if (postgres != null) {
+        postgres.checkIntegrity();
+        if (offline && postgres.damage() != null) {
+          throw new StartupException("The database is damaged");
+        }
         postgres.startWatchdog();
       }
 
@@ -179,16 +216,70 @@ public final class KintsugiNode {
       }
       node.enableTls();
       node.deployAll(deploymentConfig, keyCheck, cancelled);
+      if (replacer != null && postgres != null) {
+        node.superviseDatabase(postgres, replacer, deploymentConfig, cancelled);
+      }
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
       KernelSelector.warmUp();
       return node;
     } catch (RuntimeException e) {
+      var damage = postgres == null || cancelled.isComplete() ? null : postgres.damage();
       if (node != null) {
         node.stop();
       } else {
         release(lock, postgres);
       }
+      throw damage == null
+          ? e
+          : new DatabaseSetupException(
+              DatabaseSetupException.Code.DAMAGED,
+              damage,
+              "Run 'kintsugi recover' to set the database aside and rebuild it.",
+              e);
+    }
+  }
+
+  private void superviseDatabase(
+      EmbeddedPgServer server,
+      DatabaseReplacer replacer,
+      VerticleDeploymentConfig verticles,
+      Future<Void> cancelled) {
+    var started =
+        new DatabaseSupervisor(
+            bus(), server, replacer, step -> restartServices(step, verticles, cancelled));
+    supervisor = started;
+    cancelled.onSuccess(_ -> started.requestStop());
+    started.start();
+  }
+
+  /// Stops the verticles that depend on the database's contents, runs `step` and starts them again.
+  /// If that fails, the node exits, and its next start continues the repair.
+  private synchronized void restartServices(
+      Runnable step, VerticleDeploymentConfig verticles, Future<Void> cancelled) {
+    var names = verticles.entries().stream().map(VerticleDeploymentConfig.Entry::name).toList();
+    try {
+      undeployAll(name -> !DATABASE_INDEPENDENT_VERTICLES.contains(name));
+      step.run();
+      for (var entry : verticles.entries()) {
+        if (!DATABASE_INDEPENDENT_VERTICLES.contains(entry.name())) {
+          deploy(entry, cancelled);
+        }
+        if (entry.name().equals("catalog")) {
+          membership.register(vertx, KintsugiNode::exit);
+        }
+      }
+      reporter.reportReady();
+    } catch (RuntimeException e) {
+      LOG.error("Cannot replace the database, exiting", e);
+      exit();
       throw e;
+    } finally {
+      var inStartOrder =
+          deployments.stream()
+              .sorted(Comparator.comparingInt(deployment -> names.indexOf(deployment.name())))
+              .toList();
+      deployments.clear();
+      inStartOrder.forEach(deployments::push);
     }
   }
 
@@ -280,8 +371,9 @@ public final class KintsugiNode {
     }
   }
 
-  void setShutdown(ShutdownConfig reloaded) {
-    shutdown = reloaded;
+  /// Applies to the shutdown, and to verticles that are deployed again.
+  void setConfig(NodeConfig reloaded) {
+    config = reloaded;
   }
 
   /// Replaces the administrator token and the S3 key that the configuration supplies.
@@ -486,6 +578,8 @@ public final class KintsugiNode {
       case "catalog" ->
           json.put("postgresFile", postgresFile(config).toString())
               .put("journal", journalEnabled)
+              .put("embedded", postgres != null)
+              .put("damage", postgres == null ? null : postgres.damage())
               .put("graceMillis", config.gcGraceMillis())
               .put("orphanGraceMillis", config.gcOrphanGraceMillis())
               .put("maxLockRetentionMillis", config.maxLockRetentionMillis())
@@ -514,6 +608,7 @@ public final class KintsugiNode {
       case "origin" -> addOriginConfig(json.put("journal", journalEnabled), config);
       case "journal" ->
           json.put("keyFile", keyFile(config).toString())
+              .put("repairsDatabase", postgres != null && config.cluster() == null && !offline)
               .put("keyExisted", storeGuard.keyExisted())
               .put("foundingDoubt", storeGuard.findFoundingDoubt());
       case "object", "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
@@ -631,6 +726,7 @@ public final class KintsugiNode {
   /// Reports the node as not ready, gives load balancers time to notice, and then closes the
   /// listeners and waits for the requests in progress.
   void drain() throws InterruptedException {
+    var shutdown = config.shutdown();
     reporter.reportStopping();
     VertxEnvironment.of(vertx, new JsonObject())
         .bus()
@@ -652,8 +748,26 @@ public final class KintsugiNode {
   /// Stops the gateways first and the database last. Each step has a timeout.
   public void stop() {
     tlsIdentity.stop();
-    while (!deployments.isEmpty()) {
-      var deployment = deployments.pop();
+    var running = supervisor;
+    if (running != null) {
+      running.stop();
+    }
+    undeployAll(_ -> true);
+    try {
+      vertx.close().await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.warn("Vert.x did not close cleanly", e);
+    }
+    release(lock, postgres);
+  }
+
+  /// Stops the selected verticles in the reverse order of their start.
+  private synchronized void undeployAll(Predicate<String> selected) {
+    for (var deployment : List.copyOf(deployments)) {
+      if (!selected.test(deployment.name())) {
+        continue;
+      }
+      deployments.remove(deployment);
       if (deployment.name().equals("catalog")) {
         membership.deregister();
       }
@@ -663,12 +777,6 @@ public final class KintsugiNode {
         LOG.warn("Verticle did not stop cleanly verticle={}", deployment.name(), e);
       }
     }
-    try {
-      vertx.close().await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (TimeoutException | RuntimeException e) {
-      LOG.warn("Vert.x did not close cleanly", e);
-    }
-    release(lock, postgres);
   }
 
   private static void release(

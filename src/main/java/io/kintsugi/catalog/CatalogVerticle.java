@@ -11,6 +11,7 @@ import io.kintsugi.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.catalog.changelog.VerdictFollower;
 import io.kintsugi.catalog.cluster.CatalogClusterHandlers;
 import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.CatalogRollbackDetector.CommittedVersion;
 import io.kintsugi.catalog.db.Database;
@@ -25,6 +26,7 @@ import io.kintsugi.catalog.recovery.CatalogRecoveryHandlers;
 import io.kintsugi.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.catalog.scan.CatalogScanHandlers;
 import io.kintsugi.common.ReloadHandler;
+import io.kintsugi.contract.DatabaseContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -60,6 +62,8 @@ import org.slf4j.LoggerFactory;
 /// - `leaseMillis`: the lease of write sessions (one minute)
 /// - `singletonLeaseMillis`: the lease of services that run on one node (ten seconds)
 /// - `idleTimeoutMillis`: how long commits and lookups wait for a silent database (one minute)
+/// - `embedded`: whether the database is the node's own, whose integrity it checks
+/// - `damage`: what the check at startup has found; the catalog then stays fenced
 /// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
 ///   write no shards wait until they are journaled.
 public final class CatalogVerticle extends VerticleBase {
@@ -239,6 +243,14 @@ public final class CatalogVerticle extends VerticleBase {
     var journalEnabled = config.getBoolean("journal", false);
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
     var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
+    env.bus().subscribe(DatabaseContract.DAMAGED, event -> fence.onDamage(event.damage()));
+    if (config.getString("damage") != null) {
+      fence.onDamage(config.getString("damage"));
+    }
+    var integrity =
+        new CatalogIntegrityMonitor(
+            context, env, config.getBoolean("embedded", false) ? connectionConfig : null);
+    integrity.start();
     var dispatcher = new CatalogDispatcher(env, fence, changeLog);
     var origins = new OriginRepository(db, env, fence);
     CatalogBucketHandlers.register(dispatcher, databases, config);
@@ -247,8 +259,8 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogRetentionHandlers.register(dispatcher, databases);
     CatalogHealHandlers.register(dispatcher, databases);
     CatalogScanHandlers.register(dispatcher, databases);
-    CatalogGcHandlers.register(dispatcher, databases, config);
-    CatalogRecoveryHandlers.register(dispatcher, databases);
+    CatalogGcHandlers.register(dispatcher, databases, integrity, config);
+    CatalogRecoveryHandlers.register(dispatcher, databases, integrity);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
     CatalogOriginHandlers.register(dispatcher, databases, origins);
     // Handlers look up the settings that can be reloaded each time they need them.

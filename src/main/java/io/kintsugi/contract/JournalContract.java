@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +59,12 @@ public final class JournalContract {
   /// Polled by the catalog of every cluster node, which adopts the fence state.
   public static final RpcMethod<GetVerdict, Verdict> GET_VERDICT =
       new RpcMethod<>("journal.call.get-verdict.v1", GetVerdict.class, Verdict.class, 2_000);
+
+  /// Published before the catalog is fenced because another node writes to the same origins.
+  public static final Topic<WriterDetected> WRITER_DETECTED =
+      new Topic<>("journal.event.writer-detected.v1", WriterDetected.class).local();
+
+  public record WriterDetected() {}
 
   /// Requests the result of comparing the catalog with the journal.
   ///

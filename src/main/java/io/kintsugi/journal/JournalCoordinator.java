@@ -1,6 +1,9 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.DatabaseDamaged;
+import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.FoundStore;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.GetVerdict;
@@ -12,6 +15,7 @@ import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.StoreFounded;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.JournalContract.Verdict;
+import io.kintsugi.contract.JournalContract.WriterDetected;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -76,6 +80,9 @@ final class JournalCoordinator {
   /// How long a rebuild request waits for the comparison that follows a rollback.
   private static final Duration RECHECK_WAIT = Duration.ofSeconds(3);
 
+  /// Lets other nodes learn of a fence, and transactions in progress end.
+  private static final Duration FENCE_SETTLE_TIME = Duration.ofSeconds(1);
+
   /// A run of maintenance may write and verify a snapshot of the whole catalog.
   private static final Duration MAINTENANCE_STALL_LIMIT = Duration.ofHours(6);
 
@@ -108,6 +115,13 @@ final class JournalCoordinator {
   /// Incomplete while it is unknown whether a rolled-back catalog has also diverged.
   private Future<Void> rollbackRecheck = Future.succeededFuture();
 
+  /// Overrides the result of every comparison until a rebuild has replaced the catalog's contents.
+  private @Nullable CatalogConsistencyResult damage;
+
+  /// What the node's repair of its embedded database is waiting for.
+  private @Nullable String repairObstacle;
+
+  private boolean embeddedDatabase;
   private boolean verdictReached;
   private boolean originsChanged;
 
@@ -179,6 +193,13 @@ final class JournalCoordinator {
                   var result =
                       CatalogConsistencyResult.evaluate(
                           state.result(), inventory.result(), comparison);
+                  var fence = state.result().fence();
+                  if (!verdictReached && fence.code() == FenceCode.DAMAGED) {
+                    damage = new CatalogConsistencyResult(fence.code(), fence.reason(), null);
+                  }
+                  if (damage != null) {
+                    return keepDamaged(damage, state.result(), inventory.result(), result);
+                  }
                   var adjusted = adjustResult.apply(state.result().fence(), result);
                   var obstacle =
                       adjusted.isConsistent() && state.result().seq() == 0
@@ -307,6 +328,43 @@ final class JournalCoordinator {
         });
   }
 
+  /// Replication continues, so that the changes that can still be read reach the journal.
+  void onDamage(DatabaseDamaged event) {
+    if (damage == null) {
+      damage =
+          new CatalogConsistencyResult(
+              FenceCode.DAMAGED, "the database is damaged: " + event.damage(), null);
+      setFence(damage).onComplete(_ -> LOG.error("CATALOG FENCED reason=\"{}\"", fenceMessage()));
+    }
+  }
+
+  /// Replicates the changes of a catalog that is damaged but has the journal's history.
+  private Future<Void> keepDamaged(
+      CatalogConsistencyResult damaged,
+      JournalState catalog,
+      JournalInventory inventory,
+      CatalogConsistencyResult comparison) {
+    if (comparison.isConsistent() && !offline) {
+      var journals = inventory.journalsOf(catalog.clusterId());
+      int copies = JournalPlacementPolicy.targetCopies(catalog.maxParity(), inventory.origins());
+      long durableSeq =
+          JournalCoverage.durableSeq(catalog.firstRetainedSeq() - 1, journals, copies);
+      replicator
+          .start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies)
+          .onFailure(cause -> LOG.debug("Journal catch-up failed", cause));
+    }
+    return setFence(damaged)
+        .onComplete(_ -> LOG.error("CATALOG FENCED reason=\"{}\"", fenceMessage()))
+        .mapEmpty();
+  }
+
+  /// Leaves the repair of a damaged database to the node, which replaces it.
+  void followNodeRepair() {
+    embeddedDatabase = true;
+    env.bus()
+        .subscribe(DatabaseContract.REPAIR_REPORTED, status -> repairObstacle = status.obstacle());
+  }
+
   private Future<?> applyResult(
       JournalState catalog, JournalInventory inventory, CatalogConsistencyResult result) {
     consistency = result;
@@ -345,7 +403,8 @@ final class JournalCoordinator {
         catalog.clusterId(), JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins));
   }
 
-  Future<?> setFence(CatalogConsistencyResult result) {
+  Future<?> setFence(CatalogConsistencyResult verdict) {
+    var result = damage == null ? verdict : damage;
     verdictReached = true;
     consistency = result;
     return env.bus()
@@ -501,6 +560,7 @@ final class JournalCoordinator {
                     return Future.succeededFuture();
                   }
                   replicator.pause();
+                  env.bus().publish(JournalContract.WRITER_DETECTED, new WriterDetected());
                   return applyResult(catalog, inventory, result.withConcurrentWriterWarning());
                 }));
   }
@@ -599,9 +659,10 @@ final class JournalCoordinator {
 
   private JournalView view() {
     var running = rebuilder;
+    var remedy = findRemedy();
     return new JournalView(
         consistency.code(),
-        consistency.reason(),
+        remedy == null ? consistency.reason() : consistency.reason() + "; " + remedy,
         replicator.durableSeq(),
         replicator.targetCopies(),
         replicator.appenders().stream().map(JournalAppender::originId).toList(),
@@ -619,17 +680,46 @@ final class JournalCoordinator {
       throw KintsugiException.of(
           FailureCode.CONFLICT, "A catalog rebuild is already running", FailureReason.REBUILD);
     }
+    if (!request.dryRun() && embeddedDatabase && damage != null) {
+      rebuilder = null;
+      return env.bus().request(DatabaseContract.REPLACE, request).map(_ -> view());
+    }
     if (!request.dryRun()) {
       requireRebuildable(request);
     }
     var newRebuilder = new CatalogRebuilder(env, epoch, keys, request);
     rebuilder = newRebuilder;
-    newRebuilder
-        .run(this::activateRebuiltCatalog)
+    boolean inUse = !request.dryRun() && consistency.isConsistent();
+    Future<?> prepared =
+        !request.dryRun() && (inUse || damage != null)
+            ? flushForRebuild()
+            : Future.succeededFuture();
+    prepared
+        .transform(_ ->
+            newRebuilder.run(() -> {
+              if (request.fromEmpty()) {
+                damage = null;
+              }
+              return activateRebuiltCatalog();
+            }))
+        // A refusal has changed nothing, so the catalog can return to service.
+        .recover(cause ->
+            inUse
+                ? checkConsistency().transform(_ -> Future.<Void>failedFuture(cause))
+                : Future.<Void>failedFuture(cause))
         .onFailure(cause ->
             LOG.error(
                 "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
     return Future.succeededFuture(view());
+  }
+
+  /// Fences the catalog, and journals what it has committed before it is discarded.
+  private Future<?> flushForRebuild() {
+    return setFence(
+            new CatalogConsistencyResult(FenceCode.REBUILDING, "a rebuild was requested", null))
+        .compose(_ -> waitAtMost(FENCE_SETTLE_TIME, Promise.promise().future()))
+        .compose(_ -> waitAtMost(CATCH_UP_TIMEOUT, replicator.sync()))
+        .onComplete(_ -> replicator.pause());
   }
 
   private Future<?> activateRebuiltCatalog() {
@@ -674,12 +764,21 @@ final class JournalCoordinator {
               FailureReason.CATALOG_FORKED);
         }
       }
-      case READY ->
+      case DAMAGED -> {
+        if (!request.fromEmpty()) {
+          throw KintsugiException.of(
+              FailureCode.CONFLICT, "Cannot rebuild: " + fenceMessage(), FailureReason.REBUILD);
+        }
+      }
+      case READY -> {
+        if (!request.fromEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
               "There is nothing to rebuild: the catalog is in use and has every change found on the"
-                  + " reachable origins",
+                  + " reachable origins. If you distrust its contents, use --from-empty.",
               FailureReason.CATALOG_CONSISTENT);
+        }
+      }
       case UNFOUNDED ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
@@ -711,8 +810,25 @@ final class JournalCoordinator {
             + String.join(", ", uncheckedOrigins.stream().sorted().toList());
   }
 
+  /// Returns what will or must be done about a database that is being repaired, or null.
+  private @Nullable String findRemedy() {
+    if (repairObstacle != null && !consistency.isConsistent()) {
+      return repairObstacle;
+    }
+    if (consistency.code() != FenceCode.DAMAGED) {
+      return null;
+    }
+    return embeddedDatabase
+        ? "the node replaces it and rebuilds the catalog by itself"
+        : "check its server's storage, then run 'kintsugi rebuild-catalog --from-empty'. If the damage returns, restart with a new, empty database and rebuild that";
+  }
+
   private String fenceMessage() {
     var text = "the catalog is fenced (" + consistency.code() + "): " + consistency.reason();
+    var remedy = findRemedy();
+    if (remedy != null) {
+      return text + "; " + remedy;
+    }
     return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING, FenceCode.FORKED)
             .contains(consistency.code())
         ? text + "; run 'kintsugi rebuild-catalog'"

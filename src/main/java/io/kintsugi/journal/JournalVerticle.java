@@ -2,6 +2,7 @@ package io.kintsugi.journal;
 
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.DatabaseContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -107,6 +108,10 @@ public final class JournalVerticle extends VerticleBase {
     bus.handle(JournalContract.FOUND_STORE, coordinator::found);
     bus.handle(JournalContract.GET_VERDICT, coordinator::verdict);
     bus.handle(JournalContract.STATUS, coordinator::status);
+    bus.subscribe(DatabaseContract.DAMAGED, coordinator::onDamage);
+    if (config().getBoolean("repairsDatabase", false)) {
+      coordinator.followNodeRepair();
+    }
     if (!isOffline()) {
       scheduleReplication(env, coordinator);
     }

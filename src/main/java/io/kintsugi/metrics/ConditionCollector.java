@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.ServiceSurvey;
 import io.kintsugi.common.job.JobCollector;
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.CompletedRepair;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.ListHeals;
@@ -94,6 +96,7 @@ final class ConditionCollector {
 
   private @Nullable List<NodeRow> nodes;
   private @Nullable FenceState fence;
+  private List<CompletedRepair> databaseRepairs = List.of();
 
   /// Null until the scan history has been read.
   private @Nullable Instant lastDeepScan;
@@ -112,6 +115,9 @@ final class ConditionCollector {
   void start() {
     env.bus()
         .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
+    env.bus()
+        .subscribe(
+            DatabaseContract.REPAIR_REPORTED, status -> databaseRepairs = status.completed());
     poll(this::pollServices);
     poll(this::pollScans);
     poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
@@ -290,6 +296,7 @@ final class ConditionCollector {
     withQuota(requireNonNullElse(collector.buckets(), List.of()))
         .forEach(bucket -> collectQuota(bucket, sink));
     collectNodes(sink);
+    collectDatabaseRepairs(sink);
     if (fence != null) {
       sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
     }
@@ -310,6 +317,23 @@ final class ConditionCollector {
       sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
       collectVerificationAge(durability, sink);
     }
+  }
+
+  /// A repair in the future was recorded under a wrong clock, and counts as that long ago.
+  private void collectDatabaseRepairs(GaugeSink sink) {
+    var ages = new HashMap<Map<String, String>, Long>();
+    for (var repair : databaseRepairs) {
+      ages.merge(
+          Map.of(
+              "cause",
+              repair.cause().label(),
+              "directory",
+              requireNonNullElse(repair.directory(), "none")),
+          Duration.between(repair.at(), env.clock().instant()).abs().toSeconds(),
+          Math::min);
+    }
+    ages.forEach((labels, age) ->
+        sink.accept(ConditionGauge.DATABASE_REBUILD_AGE_SECONDS, labels, age.doubleValue()));
   }
 
   private String nodeOf(OriginState origin) {

@@ -16,6 +16,7 @@ enum ConditionGauge {
   SERVICE_UP("1 if the service is deployed and has not failed"),
   NODE_UP("1 if the node is alive"),
   CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),
+  DATABASE_REBUILD_AGE_SECONDS("Time since the node replaced its database and rebuilt the catalog"),
   OBJECTS_DEGRADED("Objects that survive fewer losses than their bucket's layout should"),
   HEAL_STALLED("1 if heal tasks are queued and none has completed for two minutes"),
   JOB_FAILING("1 if the periodic job keeps failing, is stalled or does not respond"),

@@ -87,7 +87,8 @@ final class NodeRecovery {
     Runtime.getRuntime().addShutdownHook(new Thread(() -> cancel(stopped), "stop"));
     try {
       err.println("Starting the database");
-      var node = KintsugiNode.startOffline(input.config(), cancelled.future());
+      var node =
+          KintsugiNode.startOffline(input.config(), cancelled.future(), input.request().dryRun());
       try {
         return recover(node);
       } finally {

@@ -16,10 +16,12 @@ public final class DatabaseSetupException extends RuntimeException {
     WRONG_OWNER,
     /// The database directory is not empty and contains no PostgreSQL database.
     NOT_A_DATABASE,
-    /// The database was created by another major version of PostgreSQL.
+    /// The database was created by a newer major version of PostgreSQL.
     WRONG_VERSION,
-    /// The database exists but its password file is missing.
-    PASSWORD_MISSING,
+    /// The database was created by an older major version of PostgreSQL.
+    OLD_VERSION,
+    /// The database files are damaged or incomplete.
+    DAMAGED,
     /// `initdb` failed.
     INIT_FAILED,
     START_FAILED,
@@ -40,6 +42,7 @@ public final class DatabaseSetupException extends RuntimeException {
   }
 
   private final Code code;
+  private final String problem;
   private final String hint;
 
   public DatabaseSetupException(Code code, String message, String hint) {
@@ -50,6 +53,12 @@ public final class DatabaseSetupException extends RuntimeException {
     super(code + ": " + message + (hint.isEmpty() ? "" : "\n" + hint), cause);
     this.code = code;
     this.hint = hint;
+    problem = message;
+  }
+
+  /// Returns the message without the code and the hint.
+  public String problem() {
+    return problem;
   }
 
   public Code code() {

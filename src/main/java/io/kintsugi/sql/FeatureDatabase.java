@@ -2,8 +2,12 @@ package io.kintsugi.sql;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.DatabaseDamaged;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxException;
@@ -34,7 +38,10 @@ public final class FeatureDatabase {
 
   private final Pool pool;
 
-  private FeatureDatabase(Pool pool) {
+  private final MessageBus bus;
+
+  private FeatureDatabase(MessageBus bus, Pool pool) {
+    this.bus = bus;
     this.pool = pool;
   }
 
@@ -47,6 +54,7 @@ public final class FeatureDatabase {
         .executeBlocking(() -> migrate(config, schema))
         .map(address ->
             new FeatureDatabase(
+                new VertxMessageBus(vertx),
                 new PgPoolFactory(vertx, requireNonNull(address))
                     .open(
                         schema,
@@ -72,29 +80,34 @@ public final class FeatureDatabase {
   public Future<RowSet<Row>> query(String sql, @Nullable Object... parameters) {
     return pool.preparedQuery(sql)
         .execute(Tuple.from(Arrays.asList(parameters)))
-        .recover(FeatureDatabase::translateFailure);
+        .recover(this::translateFailure);
   }
 
   /// Commits if the work succeeds and rolls back otherwise. Fails like [#query].
   @SuppressWarnings("NullAway") // The client declares a nullable result for all transactions.
   public <T> Future<T> inTransaction(Function<SqlConnection, Future<T>> work) {
-    return pool.withTransaction(work).recover(FeatureDatabase::translateFailure);
+    return pool.withTransaction(work).recover(this::translateFailure);
   }
 
   public Future<Void> close() {
     return pool.close();
   }
 
-  private static <T> Future<T> translateFailure(Throwable cause) {
+  private <T> Future<T> translateFailure(Throwable cause) {
+    var damage = DatabaseDamage.describe(cause);
+    if (damage != null) {
+      bus.publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
+    }
     boolean unavailable =
-        switch (cause) {
-          // Connection, resource, shutdown, login and read-only errors.
-          case PgException pg ->
-              "FATAL".equals(pg.getSeverity())
-                  || String.valueOf(pg.getSqlState()).matches("(08|53|57|58|28|3D|25006).*");
-          case IOException _, TimeoutException _, VertxException _ -> true;
-          default -> false;
-        };
+        damage != null
+            || switch (cause) {
+              // Connection, resource, shutdown, login and read-only errors.
+              case PgException pg ->
+                  "FATAL".equals(pg.getSeverity())
+                      || String.valueOf(pg.getSqlState()).matches("(08|53|57|58|28|3D|25006).*");
+              case IOException _, TimeoutException _, VertxException _ -> true;
+              default -> false;
+            };
     return Future.failedFuture(
         unavailable
             ? KintsugiException.of(FailureCode.UNAVAILABLE, "The database is unavailable")

@@ -82,6 +82,14 @@ public final class SchemaMigrator {
         return unreachable(address, sqlException, failure);
       }
     }
+    var damage = DatabaseDamage.describe(failure);
+    if (damage != null) {
+      return new DatabaseSetupException(
+          Code.DAMAGED,
+          "The database " + address + " is damaged: " + damage,
+          "Start the node with a new, empty database and run 'kintsugi rebuild-catalog'.",
+          failure);
+    }
     return new DatabaseSetupException(
         Code.MIGRATION_FAILED,
         "Cannot migrate the schema of " + address + ": " + failure.getMessage(),

@@ -128,6 +128,7 @@ class CatalogRecoveryIT {
       node.terminate();
       remove(data.resolve("postgres"));
       copy(scratchDir.resolve("postgres"), data.resolve("postgres"));
+      RunningNode.forgetDatabase(data);
       node.restart();
 
       assertFenced(node, "behind");

@@ -127,8 +127,15 @@ public final class RunningNode implements AutoCloseable {
     return registerAndAwait(new RunningNode(data, List.of(), flags, option));
   }
 
+  /// Makes the data directory one that never had a database, so that the node waits for
+  /// `rebuild-catalog`. Tests get that by removing all of `postgres`.
+  static void forgetDatabase(Path data) {
+    var _ = data.resolve("postgres.state").toFile().delete();
+  }
+
   private static void installDatabase(Path data) {
     if (Files.notExists(data.resolve("postgres"))) {
+      forgetDatabase(data);
       TestPostgres.installTemplate(data);
     }
   }
@@ -212,6 +219,9 @@ public final class RunningNode implements AutoCloseable {
   }
 
   private Process launch(String... options) {
+    if (Files.notExists(data.resolve("postgres"))) {
+      forgetDatabase(data);
+    }
     try {
       Files.createDirectories(data);
       var args = new ArrayList<>(commandPrefix);

@@ -61,6 +61,7 @@ class PublicValuesTest {
             "behind",
             "forked",
             "other-cluster",
-            "rebuilding");
+            "rebuilding",
+            "damaged");
   }
 }

@@ -48,6 +48,13 @@ public final class CatalogFence {
     return rollbackReason == null ? state : new FenceState(FenceCode.BEHIND, rollbackReason);
   }
 
+  /// Fences the catalog without waiting for the journal, which learns of the damage too.
+  public void onDamage(String damage) {
+    if (state.code() != FenceCode.DAMAGED) {
+      set(new SetFence(FenceCode.DAMAGED, "the database is damaged: " + damage, null));
+    }
+  }
+
   /// Throws UNAVAILABLE if the catalog is fenced.
   public void requireUnfenced() {
     var current = state();
@@ -76,6 +83,7 @@ public final class CatalogFence {
           "For a new store, run 'kintsugi cluster found'. For an existing one, start its nodes and"
               + " mount its disks.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
+      case DAMAGED -> "Run 'kintsugi catalog' for the remedy.";
       case FORKED ->
           "Run 'kintsugi rebuild-catalog' with --discard-journal to keep this catalog, or with"
               + " --from-empty to discard it and rebuild it from the origins.";

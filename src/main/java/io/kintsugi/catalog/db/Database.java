@@ -1,6 +1,12 @@
 package io.kintsugi.catalog.db;
 
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.DatabaseDamaged;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.sql.DatabaseDamage;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.sqlclient.Pool;
@@ -144,7 +150,11 @@ public final class Database {
         });
   }
 
-  private static <T> Future<T> logAndFail(Throwable cause, RetryState retryState) {
+  private <T> Future<T> logAndFail(Throwable cause, RetryState retryState) {
+    var damage = DatabaseDamage.describe(cause);
+    if (damage != null) {
+      return reportDamage(damage);
+    }
     var kind = SqlErrorKind.classify(cause);
     var failure = SqlErrorKind.toException(cause, retryState.commitInDoubt);
     if (kind == SqlErrorKind.INTERNAL) {
@@ -155,6 +165,16 @@ public final class Database {
           .log("Database operation failed kind={} error={}", kind, cause.getMessage());
     }
     return Future.failedFuture(failure);
+  }
+
+  /// Fences the catalog, and returns the failure for the request that met the damage.
+  public <T> Future<T> reportDamage(String damage) {
+    env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
+    return Future.failedFuture(
+        KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "The database is damaged. Run 'kintsugi catalog' for the remedy.",
+            FailureReason.CATALOG));
   }
 
   private Future<Void> backOff(int attempt) {

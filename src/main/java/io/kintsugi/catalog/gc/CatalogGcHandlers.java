@@ -5,10 +5,12 @@ import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.function.LongSupplier;
 
@@ -20,7 +22,10 @@ public final class CatalogGcHandlers {
   private CatalogGcHandlers() {}
 
   public static void register(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      JsonObject config) {
     LongSupplier graceMillis = () -> config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
     LongSupplier orphanGraceMillis =
         () -> config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS);
@@ -35,7 +40,17 @@ public final class CatalogGcHandlers {
             databases.general(), orphanGraceMillis, config.getBoolean("journal", false));
     dispatcher.handle(CatalogGcContract.RECORD_PACKS, CHECK_FENCE, orphans::recordPacks);
     dispatcher.handle(CatalogGcContract.RECORD_QUARANTINE, CHECK_FENCE, orphans::recordQuarantine);
-    dispatcher.handle(CatalogGcContract.CLASSIFY_ORPHANS, JOURNAL_SYNC, orphans::classify);
+    // The shards of rows that a damaged database has lost look like orphans.
+    dispatcher.handle(
+        CatalogGcContract.CLASSIFY_ORPHANS,
+        JOURNAL_SYNC,
+        request ->
+            orphans
+                .classify(request)
+                .compose(page ->
+                    page.quarantine().isEmpty() && page.remove().isEmpty()
+                        ? Future.succeededFuture(page)
+                        : integrity.requireRecentlyIntact().map(page)));
     dispatcher.handle(CatalogGcContract.RECORD_ORPHAN_RESULTS, CHECK_FENCE, orphans::recordResults);
     var compaction = new PackCompactionRepository(databases.general());
     dispatcher.handle(CatalogGcContract.FIND_SPARSE_PACKS, CHECK_FENCE, compaction::findSparse);

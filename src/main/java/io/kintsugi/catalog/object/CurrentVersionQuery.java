@@ -22,14 +22,15 @@ final class CurrentVersionQuery {
           + ObjectRowMapper.VERSION_COLUMNS
           + ", "
           + SegmentRowMapper.SEGMENT_COLUMNS
-          + ", l.*"
+          + ", l.*, o.current_id IS NOT NULL AND v.version_id IS NULL AS version_lost"
           + """
            FROM (SELECT * FROM bucket WHERE name = $1 OFFSET 0) b
           CROSS JOIN unnest($2::text[]) WITH ORDINALITY AS u(key, n)
            LEFT JOIN LATERAL (
-             SELECT * FROM version WHERE version_id =
-               (SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key)
-             OFFSET 0) v ON true
+             SELECT version_id AS current_id FROM object
+              WHERE bucket_id = b.bucket_id AND key = u.key OFFSET 0) o ON true
+           LEFT JOIN LATERAL (
+             SELECT * FROM version WHERE version_id = o.current_id OFFSET 0) v ON true
            LEFT JOIN LATERAL (
              SELECT * FROM segment WHERE write_id = v.version_id AND owner_id = write_id
                 AND size_bytes = v.size_bytes AND NOT restriped OFFSET 0) s ON true
@@ -48,10 +49,15 @@ final class CurrentVersionQuery {
   /// version's columns, which are null if the key does not exist.
   static Future<List<List<Row>>> find(Database db, String bucket, List<String> keys) {
     return db.query(SQL, bucket, keys.toArray(String[]::new))
-        .map(rows -> {
+        .compose(rows -> {
+          for (var row : rows) {
+            if (row.getBoolean("version_lost")) {
+              return db.reportDamage("an object refers to a version that does not exist");
+            }
+          }
           var byKey = new ArrayList<List<Row>>(Collections.nCopies(keys.size(), List.of()));
           rows.forEach(row -> byKey.set(row.getLong(0).intValue() - 1, List.of(row)));
-          return byKey;
+          return Future.<List<List<Row>>>succeededFuture(byKey);
         });
   }
 

@@ -4,6 +4,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 
@@ -11,7 +12,8 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 public final class CatalogRecoveryHandlers {
   private CatalogRecoveryHandlers() {}
 
-  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CatalogIntegrityMonitor integrity) {
     dispatcher.handle(
         CatalogJournalContract.GET_JOURNAL_STATE, IGNORE_FENCE, dispatcher.changeLog()::getState);
     dispatcher.handle(
@@ -24,7 +26,12 @@ public final class CatalogRecoveryHandlers {
         CHECK_FENCE,
         dispatcher.changeLog()::awaitJournalIfAny);
     var snapshots = new SnapshotRepository(databases.general(), dispatcher.fence());
-    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, CHECK_FENCE, snapshots::create);
+    // Checked after the copy, because a snapshot that lacks rows would replace the good journal.
+    dispatcher.handle(
+        CatalogJournalContract.CREATE_SNAPSHOT,
+        CHECK_FENCE,
+        request ->
+            snapshots.create(request).compose(created -> integrity.requireIntact().map(created)));
     dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, CHECK_FENCE, snapshots::read);
     dispatcher.handle(
         CatalogJournalContract.TRUNCATE_CHANGES, CHECK_FENCE, snapshots::truncateChanges);

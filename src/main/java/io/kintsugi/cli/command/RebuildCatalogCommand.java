@@ -2,6 +2,7 @@ package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.RebuildPrinter;
@@ -24,6 +25,8 @@ import picocli.CommandLine.Option;
     })
 public final class RebuildCatalogCommand extends Subcommand implements Callable<Integer> {
   private static final long POLL_MILLIS = 300;
+  private static final long REPLACEMENT_POLL_MILLIS = 5_000;
+  private static final int MAX_REPLACEMENT_POLLS = 360;
 
   @Option(names = "--dry-run", description = "Only shows what would be restored.")
   private boolean dryRun;
@@ -57,6 +60,9 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
     // Earlier servers reject the field.
     discardJournals.forEach(id -> request.withArrayProperty("discard_journals").add(id));
     var view = api.post("/admin/catalog/rebuild", request);
+    if (view.path("rebuild").isNull()) {
+      view = awaitNewDatabase(api);
+    }
     var printer = new RebuildPrinter(root().err());
     while (view.path("rebuild").path("ended").isNull()) {
       printer.showProgress(view.path("rebuild"));
@@ -76,5 +82,24 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
     if (!dryRun && view.at("/rebuild/phase").asText().equals("done")) {
       out.printf("catalog: %s%n", view.path("state").asText());
     }
+  }
+
+  /// The node replaces a damaged embedded database before it rebuilds. Meanwhile its API is
+  /// unavailable, and does not know the tokens that were stored in the database.
+  private JsonNode awaitNewDatabase(AdminApiClient api) throws InterruptedException {
+    root().err().println("The node is setting the damaged database aside");
+    for (int polls = 0; polls < MAX_REPLACEMENT_POLLS; polls++) {
+      Thread.sleep(REPLACEMENT_POLL_MILLIS);
+      try {
+        var view = api.get("/admin/catalog");
+        if (view.path("rebuild").isObject() && !view.at("/rebuild/dry_run").asBoolean()) {
+          return view;
+        }
+      } catch (CliException e) {
+        root().err().println("Waiting for the node: " + e.getMessage());
+      }
+    }
+    throw new CliException(
+        "TIMEOUT", "the node has not reported the rebuild; follow it in the node's log");
   }
 }

@@ -17,7 +17,9 @@ public enum FenceCode implements LabeledEnum {
   /// The journal has different changes.
   FORKED,
   OTHER_CLUSTER,
-  REBUILDING;
+  REBUILDING,
+  /// PostgreSQL or the integrity check has found damaged files.
+  DAMAGED;
 
   @Override
   public String toString() {

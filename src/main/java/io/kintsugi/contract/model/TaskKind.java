@@ -35,6 +35,7 @@ public enum TaskKind implements LabeledEnum {
   ORIGIN_RECORDING(Scope.NODE, "origin"),
   CREDENTIAL_REFRESH(Scope.NODE, "access"),
   CREDENTIAL_PURGE(Scope.NODE, "access"),
+  DATABASE_CHECK(Scope.NODE, "catalog"),
   CLOCK_CHECK(Scope.NODE, "member"),
   METRICS_HISTORY(Scope.NODE, "metrics"),
   ANALYTICS_ROLLUP(Scope.NODE, "worker"),

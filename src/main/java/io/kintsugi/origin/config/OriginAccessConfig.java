@@ -33,6 +33,7 @@ record OriginAccessConfig(
           "postgres/data/base",
           "postgres/data/pg_wal",
           "postgres/password",
+          "postgres.state",
           "postgres.uri",
           "recovered-disks",
           "spool",

@@ -1,6 +1,7 @@
 package io.kintsugi.sql.embedded;
 
 import io.kintsugi.sql.DataDirectoryLock;
+import io.kintsugi.sql.DatabaseIntegrityCheck;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -34,19 +35,41 @@ public final class EmbeddedPgServer {
   private static final long CHECK_INTERVAL_NANOS = 1_000_000_000L;
   private static final long RESTART_BACKOFF_NANOS = 10_000_000_000L;
 
+  private static final String INVALID_PASSWORD = "28P01";
+
+  /// Internal errors, a missing file, and a missing database, schema or object.
+  private static final String DAMAGE_AT_LOGIN = "XX.*|58.*|3D000|3F000|42P01|42883|42704|55000";
+
+  /// A step that runs while the server is stopped.
+  public interface DirectoryChange {
+    void run() throws IOException;
+  }
+
+  private final EmbeddedPgConfig config;
   private final DataDirectoryLock lock;
-  private final PgCluster cluster;
+  private final PgHome home;
   private final PgConnectionConfig address;
   private final boolean adopted;
   private final AtomicBoolean stopped = new AtomicBoolean();
+  private PgCluster cluster;
+  private PgLogMonitor log;
+  private volatile @Nullable String damage;
   private volatile @Nullable Thread watchdog;
 
   private EmbeddedPgServer(
-      DataDirectoryLock lock, PgCluster cluster, PgConnectionConfig address, boolean adopted) {
+      EmbeddedPgConfig config,
+      DataDirectoryLock lock,
+      PgHome home,
+      PgCluster cluster,
+      PgConnectionConfig address,
+      boolean adopted) {
+    this.config = config;
     this.lock = lock;
+    this.home = home;
     this.cluster = cluster;
     this.address = address;
     this.adopted = adopted;
+    log = new PgLogMonitor(home.logFile());
   }
 
   /// Locks the data directory, starts or adopts its server and verifies the server's settings.
@@ -68,7 +91,7 @@ public final class EmbeddedPgServer {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
           "Cannot start the embedded PostgreSQL in " + config.dataDir() + ": " + failure,
-          "",
+          "Check that its file system is writable and that its files belong to the node's user.",
           failure);
     }
   }
@@ -100,6 +123,55 @@ public final class EmbeddedPgServer {
     return adopted;
   }
 
+  /// Reads the whole database. The result is reported by [#damage].
+  public void checkIntegrity() {
+    LOG.info("Checking the database for damage");
+    try {
+      recordDamage(
+          DatabaseIntegrityCheck.findDamage(address, DatabaseIntegrityCheck.Depth.PAGES, false));
+    } catch (SQLException failure) {
+      // The check uses nothing but the system catalogs.
+      if (String.valueOf(failure.getSQLState()).matches(DAMAGE_AT_LOGIN)) {
+        recordDamage(failure.getMessage());
+      } else {
+        LOG.warn("Cannot check the database for damage error={}", failure.toString());
+      }
+    }
+  }
+
+  /// Returns the first damage that was found in the database, or null.
+  public synchronized @Nullable String damage() {
+    try {
+      recordDamage(damage == null ? log.poll(System.nanoTime()) : null);
+    } catch (IOException failure) {
+      LOG.debug("Cannot read the PostgreSQL log", failure);
+    }
+    return damage;
+  }
+
+  private void recordDamage(@Nullable String found) {
+    if (damage == null && found != null) {
+      damage = found.lines().findFirst().orElse(found);
+    }
+  }
+
+  /// Stops the server, lets `setAside` move its directory, and starts a new database at the same
+  /// address.
+  public synchronized void replaceDatabase(DirectoryChange setAside) throws IOException {
+    try {
+      cluster.stop();
+    } catch (IOException | DatabaseSetupException failure) {
+      LOG.warn("PostgreSQL did not stop cleanly error={}", failure.toString());
+    }
+    new PgDirectoryArchiver(config.dataDir()).stopServer();
+    setAside.run();
+    cluster = PgCluster.open(config, PgHome.open(config.dataDir()), USER);
+    cluster.start(address.port());
+    requireSafeSettings(cluster, address, home);
+    log = new PgLogMonitor(home.logFile());
+    damage = null;
+  }
+
   /// Restarts the server whenever it exits unexpectedly (for example, after an OOM kill), until
   /// [#stop] is called.
   public void startWatchdog() {
@@ -122,12 +194,20 @@ public final class EmbeddedPgServer {
         return true;
       }
       LOG.error("PostgreSQL exited unexpectedly, restarting address={}", address);
+      if (home.isDatabaseDirEmpty()) {
+        throw PgCluster.damaged("its directory has vanished");
+      }
+      // Unpacks the binaries again if they are the cause.
+      cluster = PgCluster.open(config, home, USER);
       cluster.awaitStableState();
       cluster.start(address.port());
       LOG.info("PostgreSQL restarted address={}", address);
       return true;
     } catch (IOException | RuntimeException failure) {
       LOG.error("Failed to restart PostgreSQL error={}", failure.toString());
+      if (failure instanceof DatabaseSetupException setup && setup.code() == Code.DAMAGED) {
+        recordDamage(setup.problem());
+      }
       return false;
     }
   }
@@ -155,6 +235,7 @@ public final class EmbeddedPgServer {
 
   private synchronized void stopCluster() throws IOException {
     cluster.stop();
+    cluster.seal();
     LOG.info("PostgreSQL stopped address={}", address);
   }
 
@@ -168,31 +249,68 @@ public final class EmbeddedPgServer {
   private static EmbeddedPgServer startOrAdopt(EmbeddedPgConfig config, DataDirectoryLock lock)
       throws IOException {
     var home = PgHome.open(config.dataDir());
+    if (home.isDatabaseDirEmpty()) {
+      // A server can outlive its directory.
+      new PgDirectoryArchiver(config.dataDir()).stopServer();
+    }
     var cluster = PgCluster.open(config, home, USER);
     var password = home.loadOrCreatePassword();
     if (cluster.awaitStableState() instanceof PostmasterState.Live(var pid, var port, _)) {
       var address = new PgConnectionConfig("127.0.0.1", port, DATABASE, USER, password);
-      var violations = checkSettings(address, home.databaseDir());
+      List<String> violations;
+      try {
+        violations = checkSettings(address, home.databaseDir());
+      } catch (SQLException failure) {
+        violations = List.of("cannot query settings: " + failure.getMessage());
+      }
       if (violations.isEmpty()) {
         home.savePort(port);
         LOG.info("Adopted running PostgreSQL address={} pid={}", address, pid);
-        return new EmbeddedPgServer(lock, cluster, address, true);
+        return new EmbeddedPgServer(config, lock, home, cluster, address, true);
       }
       LOG.warn("Replacing PostgreSQL left by a previous run pid={} violations={}", pid, violations);
       cluster.stop();
       cluster.awaitStableState();
     }
     var address = new PgConnectionConfig("127.0.0.1", cluster.start(), DATABASE, USER, password);
-    requireSafeSettings(cluster, address, home.databaseDir());
+    if (rejectsPassword(address)) {
+      cluster.stop();
+      cluster.resetPassword(USER);
+      cluster.start(address.port());
+    }
+    requireSafeSettings(cluster, address, home);
     LOG.info("PostgreSQL started address={} version={}", address, PgBinaries.VERSION);
-    return new EmbeddedPgServer(lock, cluster, address, false);
+    return new EmbeddedPgServer(config, lock, home, cluster, address, false);
+  }
+
+  private static boolean rejectsPassword(PgConnectionConfig address) {
+    try (var _ = address.withDatabase(MAINTENANCE_DATABASE).connect()) {
+      return false;
+    } catch (SQLException failure) {
+      return INVALID_PASSWORD.equals(failure.getSQLState());
+    }
   }
 
   private static void requireSafeSettings(
-      PgCluster cluster, PgConnectionConfig address, Path directory) throws IOException {
+      PgCluster cluster, PgConnectionConfig address, PgHome home) throws IOException {
+    var directory = home.databaseDir();
+    var log = new PgLogMonitor(home.logFile());
     List<String> violations;
     try {
       violations = checkSettings(address, directory);
+    } catch (SQLException failure) {
+      cluster.stop();
+      var damage =
+          String.valueOf(failure.getSQLState()).matches(DAMAGE_AT_LOGIN)
+              ? failure.getMessage()
+              : log.poll(System.nanoTime());
+      throw damage != null
+          ? PgCluster.damaged(damage)
+          : new DatabaseSetupException(
+              Code.START_FAILED,
+              "Cannot query PostgreSQL: " + failure.getMessage(),
+              home.readLogTail(0),
+              failure);
     } catch (IOException | RuntimeException failure) {
       cluster.stop();
       throw failure;
@@ -206,16 +324,12 @@ public final class EmbeddedPgServer {
     }
   }
 
-  /// Returns the reasons why the server must not be used; a failed query counts as one.
+  /// Returns the reasons why the server must not be used.
   private static List<String> checkSettings(PgConnectionConfig address, Path directory)
-      throws IOException {
-    try {
-      createDatabase(address);
-      try (var connection = address.connect()) {
-        return PgSettings.findViolations(connection, directory);
-      }
-    } catch (SQLException failure) {
-      return List.of("cannot query settings: " + failure.getMessage());
+      throws IOException, SQLException {
+    createDatabase(address);
+    try (var connection = address.connect()) {
+      return PgSettings.findViolations(connection, directory);
     }
   }
 

@@ -5,11 +5,16 @@ import io.kintsugi.sql.DatabaseSetupException;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.compressors.xz.XZCompressorInputStream;
@@ -31,8 +36,8 @@ public final class PgBinaries {
 
   private PgBinaries() {}
 
-  /// Returns the directory containing `bin`, `lib` and `share`, unpacking it if missing or
-  /// incomplete. Several processes may share `root`.
+  /// Returns the directory containing `bin`, `lib` and `share`, unpacking it if missing or damaged.
+  /// Several processes may share `root`.
   static synchronized Path ensureUnpacked(Path root) throws IOException {
     var archive = findArchive();
     var fingerprint =
@@ -48,7 +53,7 @@ public final class PgBinaries {
         var tempDir = Files.createTempDirectory(root, TEMP_PREFIX);
         unpack(archive, tempDir);
         fsyncRecursively(tempDir);
-        OwnerOnlyFiles.write(tempDir.resolve(FINGERPRINT_FILE), fingerprint);
+        OwnerOnlyFiles.write(tempDir.resolve(FINGERPRINT_FILE), fingerprint + checksum(tempDir));
         replace(tempDir, home, root);
       }
     }
@@ -81,10 +86,30 @@ public final class PgBinaries {
   private static boolean isComplete(Path home, String fingerprint) throws IOException {
     var file = home.resolve(FINGERPRINT_FILE);
     return Files.isRegularFile(file)
-        && Files.readString(file).equals(fingerprint)
+        && Files.readString(file, StandardCharsets.ISO_8859_1).equals(fingerprint + checksum(home))
         && Files.isExecutable(home.resolve("bin/postgres"))
         && Files.isExecutable(home.resolve("bin/initdb"))
         && Files.isExecutable(home.resolve("bin/pg_ctl"));
+  }
+
+  /// Covers the names and contents of all files, and the targets of links.
+  private static String checksum(Path directory) throws IOException {
+    var root = directory.toRealPath();
+    var crc = new CRC32C();
+    try (var paths = Files.walk(root).sorted();
+        var sink = new CheckedOutputStream(OutputStream.nullOutputStream(), crc)) {
+      for (var path : (Iterable<Path>) paths::iterator) {
+        if (Files.isSymbolicLink(path)) {
+          crc.update(Files.readSymbolicLink(path).toString().getBytes(StandardCharsets.UTF_8));
+        } else if (Files.isRegularFile(path) && !path.endsWith(FINGERPRINT_FILE)) {
+          crc.update(root.relativize(path).toString().getBytes(StandardCharsets.UTF_8));
+          Files.copy(path, sink);
+        }
+      }
+    } catch (IOException | UncheckedIOException failure) {
+      return " unreadable: " + failure;
+    }
+    return " crc " + crc.getValue();
   }
 
   private static void replace(Path tempDir, Path home, Path root) throws IOException {

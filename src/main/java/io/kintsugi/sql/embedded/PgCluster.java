@@ -1,10 +1,14 @@
 package io.kintsugi.sql.embedded;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +27,16 @@ final class PgCluster {
   private static final int FAST_STOP_SECONDS = 30;
   private static final int IMMEDIATE_STOP_SECONDS = 10;
 
+  private static final int MAX_SHORTAGE_POLLS = 100;
+
+  /// What replaces damaged configuration files. The command line has all settings that matter.
+  private static final Map<String, String> DEFAULT_CONFIGURATION =
+      Map.of(
+          "postgresql.conf", "",
+          "postgresql.auto.conf", "",
+          "pg_ident.conf", "",
+          "pg_hba.conf", "host all all 127.0.0.1/32 scram-sha-256\n");
+
   private final PgHome home;
   private final PgTools tools;
 
@@ -36,7 +50,7 @@ final class PgCluster {
     OwnerOnlyFiles.createDirectory(config.binariesRoot());
     var binaries = PgBinaries.ensureUnpacked(config.binariesRoot().toRealPath());
     OwnerOnlyFiles.deleteByPrefix(home.root(), PgHome.TEMP_PREFIX);
-    var owner = home.hasDatabase() ? OwnerOnlyFiles.ownerUid(home.databaseDir()) : null;
+    var owner = home.isDatabaseDirEmpty() ? null : OwnerOnlyFiles.ownerUid(home.databaseDir());
     var account =
         HostCapabilities.selectAccount(owner, config.useNamespaces(), binaries, home.root());
     var cluster = new PgCluster(home, new PgTools(binaries, home.root(), account));
@@ -103,6 +117,11 @@ final class PgCluster {
   private int start(int initialPort, int initialPortAttempts) throws IOException {
     int port = initialPort;
     int portAttempts = initialPortAttempts;
+    boolean configurationReset = false;
+    var damage = new PgShutdownSeal(home).findDamage();
+    if (damage != null) {
+      throw damaged(damage);
+    }
     for (var polls = 0; ; polls++) {
       home.savePort(port);
       var logOffset = home.prepareLog(tools.account());
@@ -119,6 +138,8 @@ final class PgCluster {
         }
         throw startFailed(home.readLogTail(logOffset));
       }
+      var output = logTail.isEmpty() ? result.output() : logTail;
+      var condition = PgLogDiagnosis.findHostCondition(output);
       if (logTail.contains("Address already in use") && portAttempts++ < MAX_PORT_ATTEMPTS) {
         port = home.findFreePort();
       } else if (logTail.contains("pre-existing shared memory block")
@@ -126,9 +147,50 @@ final class PgCluster {
         // Backends of a killed server still hold its shared memory. Wait for them to exit.
         pause();
         awaitStableState();
+      } else if (condition != null && condition.passing() && polls < MAX_SHORTAGE_POLLS) {
+        pause();
+        awaitStableState();
+      } else if (PgLogDiagnosis.hasBadConfiguration(output) && !configurationReset) {
+        resetConfiguration();
+        configurationReset = true;
       } else {
-        throw startFailed(logTail.isEmpty() ? result.output() : logTail);
+        throw startFailed(output);
       }
+    }
+  }
+
+  /// Replaces the configuration files, and keeps the previous ones with the suffix `.damaged`.
+  private void resetConfiguration() throws IOException {
+    LOG.warn(
+        "Replacing unusable PostgreSQL configuration files, keeping them as *.damaged directory={}",
+        home.databaseDir());
+    for (var entry : DEFAULT_CONFIGURATION.entrySet()) {
+      var file = home.databaseDir().resolve(entry.getKey());
+      if (Files.exists(file)) {
+        OwnerOnlyFiles.renameDurably(file, file.resolveSibling(entry.getKey() + ".damaged"));
+      }
+      OwnerOnlyFiles.write(file, entry.getValue());
+      if (tools.account() instanceof PgOsAccount.OtherUser(var uid, _)) {
+        OwnerOnlyFiles.chown(uid, file);
+      }
+    }
+  }
+
+  /// Gives the stopped database the password in the password file.
+  void resetPassword(String user) throws IOException {
+    LOG.warn("Resetting the database password, because its file was lost or changed");
+    var script = Files.createTempFile(home.root(), PgHome.TEMP_PREFIX, ".secret");
+    try {
+      Files.writeString(
+          script, "ALTER ROLE %s PASSWORD '%s'\n".formatted(user, home.loadOrCreatePassword()));
+      var result = tools.runStandalone(home.databaseDir(), script);
+      if (!result.succeeded()) {
+        throw PgLogDiagnosis.findHostCondition(result.output()) == null
+            ? damaged("cannot set the password: " + result.output())
+            : startFailed(result.output());
+      }
+    } finally {
+      Files.deleteIfExists(script);
     }
   }
 
@@ -155,6 +217,17 @@ final class PgCluster {
     }
   }
 
+  /// Records the state of the files if the server has shut down cleanly.
+  void seal() {
+    try {
+      if (PostmasterState.inspect(home.databaseDir()) instanceof PostmasterState.Absent) {
+        new PgShutdownSeal(home).write();
+      }
+    } catch (IOException | UncheckedIOException failure) {
+      LOG.warn("Cannot record the state of the database files error={}", failure.toString());
+    }
+  }
+
   private void requireRunnableBinaries() throws IOException {
     var version = tools.version();
     if (!version.output().equals("postgres (PostgreSQL) " + PgBinaries.VERSION)) {
@@ -167,27 +240,33 @@ final class PgCluster {
   }
 
   private void requireMatchingVersion() throws IOException {
-    var major = Files.readString(home.databaseDir().resolve("PG_VERSION")).strip();
-    if (!PgBinaries.VERSION.startsWith(major + ".")) {
+    if (!home.hasDatabase()) {
+      throw Files.exists(home.databaseDir().resolve("global"))
+              || Files.exists(home.databaseDir().resolve("base"))
+          ? damaged("PG_VERSION is missing")
+          : new DatabaseSetupException(
+              Code.NOT_A_DATABASE,
+              home.databaseDir() + " is neither empty nor a PostgreSQL database",
+              "Move the directory elsewhere. Its contents were not modified.");
+    }
+    var major = Files.readString(home.databaseDir().resolve("PG_VERSION"), ISO_8859_1).strip();
+    if (!major.matches("[0-9]{2}")) {
+      throw damaged("PG_VERSION is unreadable");
+    }
+    int order = major.compareTo(PgBinaries.VERSION.substring(0, PgBinaries.VERSION.indexOf('.')));
+    if (order != 0) {
       throw new DatabaseSetupException(
-          Code.WRONG_VERSION,
+          order < 0 ? Code.OLD_VERSION : Code.WRONG_VERSION,
           "The database was created by PostgreSQL "
               + major
               + ", but the embedded version is "
               + PgBinaries.VERSION,
-          "Migrate it to a new data directory with pg_dumpall, or use the Kintsugi version that"
-              + " created it.");
+          order < 0 ? "" : "Use the Kintsugi version that created it, or a newer one.");
     }
   }
 
   /// Runs `initdb` in a temporary directory and renames that on success.
   private void init(String user) throws IOException {
-    if (!home.isDatabaseDirEmpty()) {
-      throw new DatabaseSetupException(
-          Code.NOT_A_DATABASE,
-          home.databaseDir() + " is neither empty nor a PostgreSQL database",
-          "Move the directory elsewhere. Its contents were not modified.");
-    }
     var tempDir = Files.createTempDirectory(home.root(), PgHome.TEMP_PREFIX);
     var passwordFile = Files.createTempFile(home.root(), PgHome.TEMP_PREFIX, ".secret");
     try {
@@ -217,8 +296,21 @@ final class PgCluster {
   }
 
   private DatabaseSetupException startFailed(String logTail) {
+    var damage = PgLogDiagnosis.findStartDamage(logTail);
+    if (damage != null) {
+      return damaged(damage);
+    }
+    var condition = PgLogDiagnosis.findHostCondition(logTail);
     return new DatabaseSetupException(
-        Code.START_FAILED, "PostgreSQL did not start in " + home.databaseDir(), logTail);
+        Code.START_FAILED,
+        "PostgreSQL did not start in " + home.databaseDir(),
+        condition == null
+            ? logTail
+            : logTail + "\n" + condition.remedy() + " The database was left as it is.");
+  }
+
+  static DatabaseSetupException damaged(String damage) {
+    return new DatabaseSetupException(Code.DAMAGED, damage, "");
   }
 
   private DatabaseSetupException ownerUnknown(String reason) {

@@ -62,6 +62,11 @@ public final class PgDirectoryArchiver {
     LOG.warn("Database set aside directory={}", target);
   }
 
+  /// Returns whether there was a database whose directory is now missing or empty.
+  public boolean hasVanished() throws IOException {
+    return home.wasUsed() && home.isDatabaseDirEmpty();
+  }
+
   /// Returns the databases that were set aside, oldest first.
   public List<Path> list() throws IOException {
     try (var entries = Files.list(home.root())) {

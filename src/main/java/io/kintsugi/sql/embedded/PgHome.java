@@ -53,6 +53,11 @@ record PgHome(Path root) {
     return Files.exists(databaseDir().resolve("PG_VERSION"));
   }
 
+  /// Returns whether a server was ever started here.
+  boolean wasUsed() {
+    return Files.exists(root.resolve("port"));
+  }
+
   /// Returns true also if the directory is missing.
   boolean isDatabaseDirEmpty() throws IOException {
     if (Files.notExists(databaseDir())) {
@@ -63,17 +68,14 @@ record PgHome(Path root) {
     }
   }
 
-  /// Returns the database password. A new password is persisted before `initdb` uses it.
+  /// Returns the database password, after replacing one that is missing or unreadable. A new
+  /// password is persisted before the database is given it.
   String loadOrCreatePassword() throws IOException {
     var file = root.resolve("password");
-    if (Files.exists(file)) {
-      return Files.readString(file).strip();
-    }
-    if (hasDatabase()) {
-      throw new DatabaseSetupException(
-          Code.PASSWORD_MISSING,
-          "The database exists but its password file " + file + " is missing",
-          "Restore the file from a backup.");
+    var stored =
+        Files.notExists(file) ? "" : Files.readString(file, StandardCharsets.ISO_8859_1).strip();
+    if (stored.matches("[\\w-]{32,}")) {
+      return stored;
     }
     var bytes = new byte[PASSWORD_BYTES];
     new SecureRandom().nextBytes(bytes);
@@ -87,7 +89,8 @@ record PgHome(Path root) {
     var file = root.resolve("port");
     if (Files.exists(file)) {
       try {
-        var savedPort = Integer.parseInt(Files.readString(file).strip());
+        var savedPort =
+            Integer.parseInt(Files.readString(file, StandardCharsets.ISO_8859_1).strip());
         if (isFree(savedPort)) {
           return savedPort;
         }

@@ -35,6 +35,7 @@ final class PgSettings {
     settings.put("shared_buffers", "64MB");
     settings.put("jit", "off");
     settings.put("log_checkpoints", "off");
+    settings.put("log_line_prefix", PgLogDiagnosis.LINE_PREFIX);
     return settings;
   }
 

@@ -76,11 +76,36 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
         "stop");
   }
 
+  /// Runs the statements in `script` in single-user mode, which needs no password. They are not
+  /// logged.
+  ProcessRunner.Result runStandalone(Path directory, Path script) throws IOException {
+    var command =
+        command(
+            "postgres",
+            "--single",
+            "-D",
+            directory.toString(),
+            "-c",
+            "exit_on_error=on",
+            "-c",
+            "log_min_error_statement=panic",
+            "-c",
+            "log_statement=none",
+            "-c",
+            "log_min_duration_statement=-1",
+            "postgres");
+    return ProcessRunner.run(command, workDir, script, INIT_TIMEOUT_SECONDS);
+  }
+
   private ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
       throws IOException {
+    return ProcessRunner.run(command(program, arguments), workDir, timeoutSeconds);
+  }
+
+  private List<String> command(String program, String... arguments) {
     var command = new ArrayList<>(account.commandPrefix());
     command.add(binaries.resolve("bin").resolve(program).toString());
     command.addAll(List.of(arguments));
-    return ProcessRunner.run(command, workDir, timeoutSeconds);
+    return command;
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.sql.embedded;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -59,7 +59,7 @@ sealed interface PostmasterState {
   static PostmasterState inspect(Path directory) throws IOException {
     List<String> lines;
     try {
-      lines = Files.readAllLines(directory.resolve(PID_FILE), UTF_8);
+      lines = Files.readAllLines(directory.resolve(PID_FILE), ISO_8859_1);
     } catch (NoSuchFileException _) {
       return new Absent();
     }
@@ -71,8 +71,33 @@ sealed interface PostmasterState {
     return switch (classify(processInfo, directory.toRealPath())) {
       case OURS -> new Live(pid, (int) parseNumber(line(lines, PORT_LINE)), parseStatus(lines));
       case NOT_OURS -> new Stale("pid=" + pid + " " + processInfo);
-      case UNKNOWN -> new Unknown("pid=" + pid + " " + processInfo);
+      case UNKNOWN ->
+          mayBeServer(readStatus(pid), (Integer) Files.getAttribute(directory, "unix:uid"))
+              ? new Unknown("pid=" + pid + " " + processInfo)
+              : new Stale("pid=" + pid + " has another name or user");
     };
+  }
+
+  /// Judges a process by its `/proc/<pid>/status`, which is readable even if it is another user's.
+  /// The server runs as the owner of its directory.
+  static boolean mayBeServer(List<String> status, int ownerUid) {
+    return status.stream()
+        .map(line -> line.split("\t", -1))
+        .noneMatch(fields ->
+            (fields[0].equals("Name:") && !fields[1].equals("postgres"))
+                || (fields[0].equals("Uid:") && !fields[1].equals(Integer.toString(ownerUid))));
+  }
+
+  /// With `hidepid`, only the owner of the process can be seen.
+  private static List<String> readStatus(long pid) {
+    var process = Path.of("/proc", Long.toString(pid));
+    try {
+      return Files.isReadable(process.resolve("status"))
+          ? Files.readAllLines(process.resolve("status"), ISO_8859_1)
+          : List.of("Uid:\t" + Files.getAttribute(process, "unix:uid"));
+    } catch (IOException _) {
+      return List.of();
+    }
   }
 
   /// Returns NOT_OURS only on evidence: the process has exited, or has another executable or
@@ -95,12 +120,12 @@ sealed interface PostmasterState {
   /// detect backends that are still attached to the old shared memory.
   static void invalidatePid(Path directory) throws IOException {
     var file = directory.resolve(PID_FILE);
-    var text = Files.readString(file);
+    var text = Files.readString(file, ISO_8859_1);
     var end = text.indexOf('\n');
     var rest = end < 0 ? "\n" : text.substring(end);
     // A single write that never shrinks the file, so a crash leaves the old or the new content.
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      channel.write(ByteBuffer.wrap((UNUSED_PID + rest).getBytes(UTF_8)), 0);
+      channel.write(ByteBuffer.wrap((UNUSED_PID + rest).getBytes(ISO_8859_1)), 0);
       channel.force(true);
     }
   }
@@ -109,7 +134,7 @@ sealed interface PostmasterState {
     var process = Path.of("/proc", Long.toString(pid));
     char state;
     try {
-      var stat = Files.readString(process.resolve("stat"));
+      var stat = Files.readString(process.resolve("stat"), ISO_8859_1);
       // The command name in parentheses may contain spaces and parentheses.
       state = stat.charAt(stat.lastIndexOf(')') + 2);
     } catch (IOException failure) {

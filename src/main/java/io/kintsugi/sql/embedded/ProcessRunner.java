@@ -23,12 +23,17 @@ final class ProcessRunner {
   /// Captures output in a file, because a pipe would stay open as long as any child that inherits
   /// it.
   static Result run(List<String> command, Path workDir, int timeoutSeconds) throws IOException {
+    return run(command, workDir, Path.of("/dev/null"), timeoutSeconds);
+  }
+
+  static Result run(List<String> command, Path workDir, Path input, int timeoutSeconds)
+      throws IOException {
     var output = Files.createTempFile(workDir, "command-", ".out");
     try {
       var builder =
           new ProcessBuilder(command)
               .directory(workDir.toFile())
-              .redirectInput(Path.of("/dev/null").toFile())
+              .redirectInput(input.toFile())
               .redirectErrorStream(true)
               .redirectOutput(output.toFile());
       // Inherited variables such as PGPORT must not affect the server. Its messages are parsed, so

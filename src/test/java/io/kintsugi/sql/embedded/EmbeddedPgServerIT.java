@@ -9,6 +9,8 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.kintsugi.common.OwnerOnlyFiles;
+import io.kintsugi.sql.DatabaseIntegrityCheck;
+import io.kintsugi.sql.DatabaseIntegrityCheck.Depth;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -22,6 +24,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -119,7 +122,7 @@ class EmbeddedPgServerIT {
           .isEqualTo("rwx------");
       try (var entries = Files.list(home())) {
         assertThat(entries.map(entry -> entry.getFileName().toString()))
-            .containsExactlyInAnyOrder("data", "password", "port", "server.log");
+            .containsExactlyInAnyOrder("data", "password", "port", "server.log", "shutdown-seal");
       }
     } finally {
       root.detachAppender(appender);
@@ -292,11 +295,11 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void includesServerLogInStartFailure() throws Exception {
+  void reportsMissingControlFileAsDamage() throws Exception {
     start().stop();
     var control = directory().resolve("global/pg_control");
     Files.move(control, temp.resolve("pg_control"));
-    assertFails(Code.START_FAILED).hasMessageContaining("pg_control");
+    assertFails(Code.DAMAGED).hasMessageContaining("pg_control");
     Files.move(temp.resolve("pg_control"), control);
     assertThat(query(start(), "SELECT 1")).containsExactly("1");
   }
@@ -310,13 +313,72 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void rejectsWrongVersionOrMissingPassword() throws Exception {
+  void tellsOtherMajorVersionsFromDamage() throws Exception {
     TestPostgres.copy(TestPostgres.template(), config.dataDir());
     Files.writeString(directory().resolve("PG_VERSION"), "16\n");
-    assertFails(Code.WRONG_VERSION).hasMessageContaining("16");
-    Files.writeString(directory().resolve("PG_VERSION"), "17\n");
-    Files.delete(directory().resolveSibling("password"));
-    assertFails(Code.PASSWORD_MISSING).hasMessageContaining("password");
+    assertFails(Code.OLD_VERSION).hasMessageContaining("16");
+    Files.writeString(directory().resolve("PG_VERSION"), "99\n");
+    assertFails(Code.WRONG_VERSION).hasMessageContaining("99");
+    Files.delete(directory().resolve("PG_VERSION"));
+    assertFails(Code.DAMAGED).hasMessageContaining("PG_VERSION");
+  }
+
+  @Test
+  void repairsPasswordConfigurationAndPidFileInPlace() throws Exception {
+    var first = start();
+    write(first, "kept");
+    first.stop();
+    var garbage = new byte[] {-1, -2, '=', '=', 0, '\n'};
+    Files.write(home().resolve("password"), garbage);
+    Files.write(home().resolve("port"), garbage);
+    Files.write(directory().resolve("postgresql.conf"), garbage);
+    Files.write(directory().resolve(PostmasterState.PID_FILE), garbage);
+    OwnerOnlyFiles.chown(owner(), directory().resolve(PostmasterState.PID_FILE));
+    Files.delete(directory().resolve("pg_hba.conf"));
+
+    assertThat(read(start())).containsExactly("kept");
+    assertThat(directory().resolve("postgresql.conf.damaged")).hasBinaryContent(garbage);
+  }
+
+  @Test
+  void reportsDamagedControlWalAndTransactionFiles() throws Exception {
+    TestPostgres.copy(TestPostgres.template(), config.dataDir());
+    List<Path> files;
+    try (var wal = Files.list(directory().resolve("pg_wal"))) {
+      files = new ArrayList<>(wal.filter(Files::isRegularFile).sorted().limit(1).toList());
+    }
+    files.add(directory().resolve("global/pg_control"));
+    files.add(directory().resolve("pg_xact/0000"));
+    for (var file : files) {
+      var intact = Files.readAllBytes(file);
+      Files.write(file, new byte[intact.length]);
+      assertFails(Code.DAMAGED);
+      Files.write(file, intact);
+    }
+  }
+
+  @Test
+  void integrityCheckFindsWhatChecksumsMiss() throws Exception {
+    var server = start();
+    query(server, "CREATE TABLE numbers AS SELECT n FROM generate_series(1, 1000) n");
+    query(server, "CREATE UNIQUE INDEX ON numbers (n)");
+    var file =
+        directory().resolve(query(server, "SELECT pg_relation_filepath('numbers')").getFirst());
+    assertThat(DatabaseIntegrityCheck.findDamage(server.address(), Depth.COMPLETE, false)).isNull();
+    server.stop();
+    var intact = Files.readAllBytes(file);
+    var zeroed = intact.clone();
+    Arrays.fill(zeroed, 8192, 2 * 8192, (byte) 0);
+
+    for (var content : List.of(zeroed, Arrays.copyOf(intact, 8192))) {
+      Files.write(file, content);
+      // As after a crash.
+      Files.delete(home().resolve("shutdown-seal"));
+      server = start();
+      server.checkIntegrity();
+      assertThat(server.damage()).contains("numbers has lost rows");
+      server.stop();
+    }
   }
 
   /// Starts from a copy of the template, because `initdb` is slow.

@@ -12,6 +12,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,6 +30,14 @@ class PostmasterStateTest {
     assertThat(classify('S', "/srv/postgres/17/bin/postgres", OTHER_DIR))
         .isEqualTo(Ownership.NOT_OURS);
     assertThat(classify('S', "/usr/bin/sleep", OWN_DIR)).isEqualTo(Ownership.NOT_OURS);
+  }
+
+  @Test
+  void nameOrUserRulesOutAnInaccessibleProcess() {
+    var uid = "Uid:\t70\t70\t70\t70";
+    assertThat(PostmasterState.mayBeServer(List.of("Name:\tpostgres", uid), 70)).isTrue();
+    assertThat(PostmasterState.mayBeServer(List.of("Name:\tpostgres", uid), 71)).isFalse();
+    assertThat(PostmasterState.mayBeServer(List.of("Name:\tsshd", uid), 70)).isFalse();
   }
 
   @Test

@@ -1,0 +1,124 @@
+package io.kintsugi.catalog.db;
+
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.DatabaseContract;
+import io.kintsugi.contract.DatabaseContract.DatabaseDamaged;
+import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.sql.DatabaseIntegrityCheck;
+import io.kintsugi.sql.DatabaseIntegrityCheck.Depth;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the [DatabaseIntegrityCheck] in the background, and before the steps that would make the
+/// loss of rows permanent: journal snapshots and the removal of orphans.
+public final class CatalogIntegrityMonitor {
+  private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
+
+  /// The pause as a multiple of the last check's duration.
+  private static final int PAUSE_FACTOR = 100;
+
+  private static final Duration COMPLETE_INTERVAL = Duration.ofDays(1);
+
+  /// A check that takes longer is not repeated for every page of orphans.
+  private static final Duration CHEAP_CHECK = Duration.ofSeconds(5);
+
+  private static final Duration COSTLY_CHECK_VALIDITY = Duration.ofHours(1);
+
+  private final Context context;
+  private final RuntimeEnvironment env;
+  private final @Nullable PgConnectionConfig embedded;
+  private final KeyedSerialExecutor checks = new KeyedSerialExecutor();
+  private Duration lastDuration = Duration.ZERO;
+  private long lastPassedNanos;
+  private long nextCompleteNanos;
+
+  /// @param embedded null for an external database, whose files are its operator's to check
+  public CatalogIntegrityMonitor(
+      Context context, RuntimeEnvironment env, @Nullable PgConnectionConfig embedded) {
+    this.context = context;
+    this.env = env;
+    this.embedded = embedded;
+    nextCompleteNanos = env.nanos() + Duration.ofHours(1).toNanos();
+  }
+
+  public void start() {
+    new PeriodicJob(env, TaskKind.DATABASE_CHECK, this::checkInBackground)
+        .firstAfter(MIN_PAUSE)
+        .pausing(() -> MIN_PAUSE.plus(lastDuration.multipliedBy(PAUSE_FACTOR)))
+        .stalledAfter(COMPLETE_INTERVAL)
+        .start();
+  }
+
+  private Future<?> checkInBackground() {
+    boolean complete = env.nanos() - nextCompleteNanos >= 0;
+    if (complete) {
+      nextCompleteNanos = env.nanos() + COMPLETE_INTERVAL.toNanos();
+    }
+    return checks.submit(() -> check(complete ? Depth.COMPLETE : Depth.PAGES, true));
+  }
+
+  /// Fails with UNAVAILABLE unless a check that starts now finds the database intact.
+  public Future<Void> requireIntact() {
+    return checks.submit(() -> check(Depth.COMPLETE, false));
+  }
+
+  /// Like [#requireIntact], but reads only the pages, and accepts a recent check of a large
+  /// database.
+  public Future<Void> requireRecentlyIntact() {
+    return checks.submit(() ->
+        lastDuration.compareTo(CHEAP_CHECK) > 0
+                && env.nanos() - lastPassedNanos < COSTLY_CHECK_VALIDITY.toNanos()
+            ? Future.<Void>succeededFuture()
+            : check(Depth.PAGES, false));
+  }
+
+  private Future<Void> check(Depth depth, boolean throttled) {
+    var address = embedded;
+    if (address == null) {
+      return Future.succeededFuture();
+    }
+    long startNanos = env.nanos();
+    var result = new CompletableFuture<Void>();
+    // Not a worker thread, because a check can take hours.
+    Thread.ofVirtual()
+        .name("database-check")
+        .start(() -> {
+          try {
+            var damage = DatabaseIntegrityCheck.findDamage(address, depth, throttled);
+            if (damage == null) {
+              result.complete(null);
+            } else {
+              env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
+              result.completeExceptionally(
+                  KintsugiException.of(
+                      FailureCode.UNAVAILABLE,
+                      "The database is damaged: " + damage,
+                      FailureReason.CATALOG));
+            }
+          } catch (SQLException | RuntimeException e) {
+            result.completeExceptionally(
+                KintsugiException.of(
+                        FailureCode.UNAVAILABLE,
+                        "Cannot check the database for damage: " + e.getMessage())
+                    .withCause(e));
+          }
+        });
+    return Future.fromCompletionStage(result, context)
+        .onSuccess(_ -> {
+          lastPassedNanos = env.nanos();
+          if (depth == Depth.PAGES) {
+            lastDuration = Duration.ofNanos(lastPassedNanos - startNanos);
+          }
+        });
+  }
+}

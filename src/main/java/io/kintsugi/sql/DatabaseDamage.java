@@ -1,0 +1,42 @@
+package io.kintsugi.sql;
+
+import io.vertx.pgclient.PgException;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.postgresql.util.PSQLException;
+
+/// Recognizes the errors with which PostgreSQL reports damaged files.
+public final class DatabaseDamage {
+  /// `data_corrupted` and `index_corrupted`.
+  private static final Set<String> CORRUPTION_STATES = Set.of("XX001", "XX002");
+
+  /// `undefined_file`, `io_error` and `internal_error`, which have other causes too.
+  private static final Set<String> FILE_STATES = Set.of("58P01", "58030", "XX000");
+
+  /// The server's source files that access relations and the status of transactions.
+  private static final Set<String> STORAGE_SOURCES = Set.of("md.c", "slru.c");
+
+  private DatabaseDamage() {}
+
+  /// Returns the server's message if the failure or one of its causes reports damage, or null.
+  public static @Nullable String describe(Throwable failure) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof PgException pg && isDamage(pg.getSqlState(), pg.getFile())) {
+        return pg.getErrorMessage();
+      }
+      var error = cause instanceof PSQLException jdbc ? jdbc.getServerErrorMessage() : null;
+      if (error != null && isDamage(error.getSQLState(), error.getFile())) {
+        return error.getMessage();
+      }
+    }
+    return null;
+  }
+
+  private static boolean isDamage(@Nullable String state, @Nullable String sourceFile) {
+    return state != null
+        && (CORRUPTION_STATES.contains(state)
+            || (FILE_STATES.contains(state)
+                && STORAGE_SOURCES.contains(Objects.toString(sourceFile))));
+  }
+}
