@@ -6,6 +6,7 @@ import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -20,6 +21,7 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlClient;
+import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -57,10 +59,13 @@ public final class SegmentRowMapper {
   private static final String INSERT_SEGMENTS =
       """
       INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
-                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, format)
-      SELECT * FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
+                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, format,
+                           created)
+      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, f, coalesce(created, now())
+               FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
                            $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],
-                           $11::bytea[], $12::bigint[], $13::bool[], $14::int[])
+                           $11::bytea[], $12::bigint[], $13::bool[], $14::int[], $15::timestamptz[])
+                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, f, created)
       """;
 
   private static final String INSERT_LOCATIONS =
@@ -77,11 +82,16 @@ public final class SegmentRowMapper {
 
   private final UnnestParameters segments =
       new UnnestParameters(
-          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, INT);
+          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, INT, TIME);
   private final UnnestParameters locations =
       new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
 
   public void add(UUID owner, List<Segment> added) {
+    add(owner, added, null);
+  }
+
+  /// Adds segments with the time of their commit, which is null for the current transaction.
+  public void add(UUID owner, List<Segment> added, @Nullable OffsetDateTime created) {
     for (var segment : added) {
       var writeId = SqlIds.uuid(segment.writeId());
       segments.add(
@@ -98,7 +108,8 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
           segment.locations().stream().allMatch(location -> location.packed() != null),
-          segment.format());
+          segment.format(),
+          created);
       for (var location : segment.locations()) {
         var packed = location.packed();
         locations.add(

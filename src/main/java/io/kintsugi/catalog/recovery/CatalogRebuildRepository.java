@@ -72,9 +72,11 @@ public final class CatalogRebuildRepository {
       """
       INSERT INTO write_session (session_id, holder, lease_until, closed)
       SELECT id, 'before the rebuild', now(), now() FROM (
-        SELECT left(replace(write_id::text, '-', ''), 16) AS id FROM segment
-        UNION SELECT left(replace(attempt_id::text, '-', ''), 16) FROM location
-        UNION SELECT substr(container, 7, 16) FROM location WHERE container IS NOT NULL) s
+        SELECT encode(prefix, 'hex') AS id FROM (
+          SELECT substr(uuid_send(write_id), 1, 8) AS prefix FROM segment
+          UNION SELECT substr(uuid_send(attempt_id), 1, 8) FROM location) p
+        UNION SELECT substr(container, 7, 16)
+          FROM (SELECT DISTINCT container FROM location WHERE container IS NOT NULL) c) s
       ON CONFLICT (session_id) DO UPDATE SET closed = coalesce(write_session.closed, now())
       """;
 
@@ -271,20 +273,24 @@ public final class CatalogRebuildRepository {
 
   public Future<CatalogContents> finish(FinishRebuild request) {
     fence.requireFenced();
-    return inRebuildTransaction(
-            db,
-            request.epoch(),
-            tx ->
-                Future.all(
-                    Database.run(tx, CLOSE_SESSIONS),
-                    BucketUsageCounters.recount(tx),
-                    Database.run(tx, ENQUEUE_MISSED_SHARDS),
-                    Database.run(tx, RESET_BUCKET_SEQUENCE),
-                    Database.run(tx, TRUNCATE_BEFORE_GAP),
-                    Database.run(tx, REBASE_SAFE_MODE),
-                    Database.run(tx, RecordedOriginRepository.MARK_RECOVERED),
-                    Database.run(tx, "DELETE FROM rebuild")))
-        .compose(_ -> db.query("ANALYZE version, object, segment, location"))
+    return db.query("ANALYZE version, object, segment, location")
+        .compose(_ ->
+            inRebuildTransaction(
+                db,
+                request.epoch(),
+                tx ->
+                    Future.all(
+                        // These statements read whole tables.
+                        tx.query("SET LOCAL enable_seqscan = on; SET LOCAL enable_hashjoin = on")
+                            .execute(),
+                        Database.run(tx, CLOSE_SESSIONS),
+                        BucketUsageCounters.recount(tx),
+                        Database.run(tx, ENQUEUE_MISSED_SHARDS),
+                        Database.run(tx, RESET_BUCKET_SEQUENCE),
+                        Database.run(tx, TRUNCATE_BEFORE_GAP),
+                        Database.run(tx, REBASE_SAFE_MODE),
+                        Database.run(tx, RecordedOriginRepository.MARK_RECOVERED),
+                        Database.run(tx, "DELETE FROM rebuild"))))
         .compose(_ -> countContents());
   }
 

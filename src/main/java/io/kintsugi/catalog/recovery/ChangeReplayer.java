@@ -15,13 +15,11 @@ import io.kintsugi.catalog.changelog.format.BucketChanges.StoredQuota;
 import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.DeleteMarkerAdded;
-import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.PartCommitted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.SessionAdvanced;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadAborted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCreated;
-import io.kintsugi.catalog.changelog.format.ObjectChanges.VersionDeleted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.WritesRejected;
 import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
 import io.kintsugi.catalog.changelog.format.OriginChanges.LostMarkSet;
@@ -49,7 +47,6 @@ import io.kintsugi.catalog.heal.RestripeRepository;
 import io.kintsugi.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.catalog.object.CommitTransaction;
 import io.kintsugi.catalog.object.MultipartCompleter;
-import io.kintsugi.catalog.object.ObjectDeleter;
 import io.kintsugi.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
@@ -61,6 +58,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -69,12 +67,10 @@ import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Replays journaled changes in order within one transaction, reproducing the original rows
@@ -107,46 +103,32 @@ public final class ChangeReplayer {
 
   /// Applies changes, which must be ascending and newer than the catalog's last change.
   Future<Void> apply(List<Change> changes) {
-    Future<Void> chain = Future.succeededFuture();
+    var steps = new ArrayList<Supplier<Future<?>>>();
+    VersionChangeBatch batch = null;
     boolean dataWritten = false;
-    for (var batch : toBatches(changes)) {
-      var kind = ChangeKind.of(batch.getFirst().kind());
+    for (var change : changes) {
+      var kind = ChangeKind.of(change.kind());
       dataWritten |= kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED;
-      chain =
-          chain.compose(_ ->
-              kind == ChangeKind.OBJECT_COMMITTED
-                  ? new ObjectCommitReplayer(tx, batch).apply()
-                  : applyOne(batch.getFirst()).mapEmpty());
+      if (batch == null || !batch.tryAdd(change)) {
+        batch = startBatch(change);
+        steps.add(batch == null ? () -> applyOne(change) : batch::apply);
+      }
     }
     boolean anyDataWritten = dataWritten;
-    return chain.compose(_ -> appendToLog(changes, anyDataWritten)).mapEmpty();
+    return SequentialFutures.forEach(steps, Supplier::get)
+        .compose(_ -> appendToLog(changes, anyDataWritten))
+        .mapEmpty();
   }
 
-  /// Groups consecutive commits of distinct keys. Every other change forms its own batch.
-  private static List<List<Change>> toBatches(List<Change> changes) {
-    var batches = new ArrayList<List<Change>>();
-    Set<String> keys = new HashSet<>();
-    for (var change : changes) {
-      boolean isCommit = ChangeKind.of(change.kind()) == ChangeKind.OBJECT_COMMITTED;
-      var key = isCommit ? objectKey(change) : "";
-      boolean fitsBatch =
-          isCommit
-              && !batches.isEmpty()
-              && ChangeKind.of(batches.getLast().getFirst().kind()) == ChangeKind.OBJECT_COMMITTED
-              && !keys.contains(key);
-      if (!fitsBatch) {
-        batches.add(new ArrayList<>());
-        keys.clear();
-      }
-      keys.add(key);
-      batches.getLast().add(change);
-    }
-    return batches;
-  }
-
-  private static String objectKey(Change change) {
-    var entry = JsonCodec.decode(change.bodyJson(), ObjectCommitted.class);
-    return entry.bucket() + "/" + entry.key();
+  /// Returns a batch that contains the change, or null if its kind is replayed one at a time.
+  private @Nullable VersionChangeBatch startBatch(Change change) {
+    VersionChangeBatch batch =
+        switch (ChangeKind.of(change.kind())) {
+          case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx);
+          case OBJECT_DELETED -> new VersionDeletionReplayer(tx);
+          default -> null;
+        };
+    return batch != null && batch.tryAdd(change) ? batch : null;
   }
 
   private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
@@ -180,7 +162,6 @@ public final class ChangeReplayer {
       case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
       case BUCKET_DELETED -> deleteBucket(decode(change, BucketDeleted.class).name());
       case DELETE_MARKER_ADDED -> addDeleteMarker(change, decode(change, DeleteMarkerAdded.class));
-      case OBJECT_DELETED -> deleteVersion(change, decode(change, VersionDeleted.class));
       case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
       case PART_COMMITTED ->
           new UploadReplayer(tx, change).commitPart(decode(change, PartCommitted.class));
@@ -220,7 +201,8 @@ public final class ChangeReplayer {
           BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
-      case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
+      case OBJECT_COMMITTED, OBJECT_DELETED ->
+          throw new IllegalStateException("Replayed in batches");
       case ROW_CHANGED -> JournaledTables.apply(tx, List.of(decode(change, RowChanged.class)));
       case UNKNOWN ->
           Future.failedFuture(
@@ -299,36 +281,6 @@ public final class ChangeReplayer {
                 marker.nullVersion(),
                 marker.deletedVersionIds()))
         .apply(tx);
-  }
-
-  /// If the version was current, promotes the newest remaining version of its key.
-  private Future<?> deleteVersion(Change change, VersionDeleted object) {
-    var versionId = SqlIds.uuid(object.versionId());
-    return run(
-            "UPDATE version SET deleted_seq = $2, noncurrent = false WHERE version_id = $1",
-            versionId,
-            change.seq())
-        .compose(_ ->
-            run(
-                "WITH deleted AS (SELECT $1::uuid AS id, $2::timestamptz AS at)"
-                    + MARK_SEGMENTS_DEAD,
-                versionId,
-                timeOf(change)))
-        .compose(_ ->
-            run(
-                "SELECT bucket_id FROM object WHERE version_id = $1 AND key = $2"
-                    + " AND bucket_id = (SELECT bucket_id FROM bucket WHERE name = $3)",
-                versionId,
-                object.key(),
-                object.bucket()))
-        .compose(rows ->
-            rows.size() == 0
-                ? Future.succeededFuture()
-                : run(
-                    ObjectDeleter.PROMOTE,
-                    rows.iterator().next().getInteger(0),
-                    new String[] {object.key()},
-                    new UUID[] {versionId}));
   }
 
   private Future<?> createUpload(UploadCreated upload) {

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.recovery;
 
+import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.SegmentRowMapper;
@@ -9,22 +10,30 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /// Replays a batch of journaled object commits with distinct keys.
-final class ObjectCommitReplayer {
+final class ObjectCommitReplayer implements VersionChangeBatch {
   private final SqlConnection tx;
   private final VersionReplayer versions = new VersionReplayer();
   private final SegmentRowMapper segments = new SegmentRowMapper();
-  private final SegmentCommitTimes times = new SegmentCommitTimes();
+  private final Set<String> keys = new HashSet<>();
 
-  ObjectCommitReplayer(SqlConnection tx, List<Change> changes) {
+  ObjectCommitReplayer(SqlConnection tx) {
     this.tx = tx;
-    changes.forEach(this::add);
   }
 
-  private void add(Change change) {
+  @Override
+  public boolean tryAdd(Change change) {
+    if (ChangeKind.of(change.kind()) != ChangeKind.OBJECT_COMMITTED) {
+      return false;
+    }
     var entry = JsonCodec.decode(change.bodyJson(), ObjectCommitted.class);
+    if (!keys.add(entry.bucket() + "/" + entry.key())) {
+      return false;
+    }
     versions.add(
         change,
         new ReplayedVersion(
@@ -37,16 +46,15 @@ final class ObjectCommitReplayer {
             false,
             entry.nullVersion(),
             entry.deletedVersionIds()));
-    var added = StoredObjectMapper.fromStored(entry.segments());
-    segments.add(SqlIds.uuid(entry.versionId()), added);
-    times.add(added, ChangeReplayer.timeOf(change));
+    segments.add(
+        SqlIds.uuid(entry.versionId()),
+        StoredObjectMapper.fromStored(entry.segments()),
+        ChangeReplayer.timeOf(change));
+    return true;
   }
 
-  Future<Void> apply() {
-    return versions
-        .apply(tx)
-        .compose(_ -> segments.insert(tx))
-        .compose(_ -> times.apply(tx))
-        .mapEmpty();
+  @Override
+  public Future<?> apply() {
+    return versions.apply(tx).compose(_ -> segments.insert(tx));
   }
 }

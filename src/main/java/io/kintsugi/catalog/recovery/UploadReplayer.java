@@ -68,10 +68,7 @@ final class UploadReplayer {
     var partId = SqlIds.uuid(part.segments().getFirst().writeId());
     var at = ChangeReplayer.timeOf(change);
     var segments = new SegmentRowMapper();
-    var added = StoredObjectMapper.fromStored(part.segments());
-    segments.add(partId, added);
-    var times = new SegmentCommitTimes();
-    times.add(added, at);
+    segments.add(partId, StoredObjectMapper.fromStored(part.segments()), at);
     return run(DELETE_REPLACED_PART, uploadId, part.number(), at)
         .compose(_ ->
             run(
@@ -85,8 +82,7 @@ final class UploadReplayer {
                 part.segments().size(),
                 at,
                 BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum()))))
-        .compose(_ -> segments.insert(tx))
-        .compose(_ -> times.apply(tx));
+        .compose(_ -> segments.insert(tx));
   }
 
   Future<?> abort(UploadAborted body) {

@@ -35,6 +35,7 @@ import io.kintsugi.journal.PoolMembershipStore;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -60,6 +61,9 @@ public final class CatalogRebuilder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogRebuilder.class);
 
   private static final int REPLAY_BATCH_SIZE = 500;
+
+  /// Snapshot records that are read and loaded at the same time.
+  private static final int LOAD_CONCURRENCY = 4;
 
   private static final long PEER_DISK_WAIT_MILLIS = 5_000;
 
@@ -351,7 +355,7 @@ public final class CatalogRebuilder {
         .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
           enterReplaying(plan);
-          return SequentialFutures.forEach(plan.replayPath(), this::replay);
+          return replayAll(plan.replayPath());
         })
         .compose(
             _ -> env.bus().request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(epoch)))
@@ -401,15 +405,26 @@ public final class CatalogRebuilder {
     }
     enterLoading(plan);
     return SequentialFutures.forEach(
-            records,
-            record ->
-                reader
-                    .readRows(record)
-                    .compose(rows -> loadRows(rows, null))
-                    .onSuccess(_ -> loadedRecords++))
+            SequentialFutures.partition(records, LOAD_CONCURRENCY), this::loadRecords)
         .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))
         .onSuccess(_ -> seq = plan.snapshotSeq())
         .mapEmpty();
+  }
+
+  /// Loads records concurrently if they belong to one table, and otherwise in order, because tables
+  /// may refer to each other.
+  private Future<?> loadRecords(List<RecordLocation> records) {
+    return Future.all(records.stream().map(reader::readRows).toList())
+        .compose(read -> {
+          List<List<SnapshotRow>> pages = read.list();
+          long tables =
+              pages.stream().flatMap(List::stream).map(SnapshotRow::table).distinct().count();
+          return tables == 1
+              ? Future.join(pages.stream().map(rows -> loadRows(rows, null)).toList())
+                  .<Void>mapEmpty()
+              : SequentialFutures.forEach(pages, rows -> loadRows(rows, null));
+        })
+        .onSuccess(_ -> loadedRecords += records.size());
   }
 
   private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
@@ -417,17 +432,30 @@ public final class CatalogRebuilder {
         .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, epoch));
   }
 
-  private Future<?> replay(RecordLocation record) {
-    return reader
-        .readChanges(record)
-        .compose(changes -> {
-          var next = unapplied(changes);
-          return replay(next, 0);
+  /// Reads each group of records while the catalog replays the one before.
+  private Future<Void> replayAll(List<RecordLocation> records) {
+    var groups = JournalRecordReader.groupAdjacent(records);
+    var reads = new ArrayDeque<Future<List<Change>>>();
+    var unread = groups.iterator();
+    return SequentialFutures.forEach(
+        groups,
+        _ -> {
+          while (reads.size() < 2 && unread.hasNext()) {
+            reads.add(reader.readChanges(unread.next()));
+          }
+          return reads.remove().compose(changes -> replay(unapplied(changes), 0));
         });
   }
 
+  /// Skips applied changes, and those that overlapping records repeat.
   private List<Change> unapplied(List<Change> changes) {
-    return changes.stream().filter(change -> change.seq() > seq).toList();
+    var next = new ArrayList<Change>();
+    for (var change : changes) {
+      if (change.seq() > (next.isEmpty() ? seq : next.getLast().seq())) {
+        next.add(change);
+      }
+    }
+    return next;
   }
 
   private Future<?> replay(List<Change> changes, int from) {

@@ -15,11 +15,14 @@ import io.kintsugi.journal.JournalBodyCodec;
 import io.kintsugi.journal.JournalCipher;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 
 /// Reads an inventoried journal record from its origin, verifies its MAC again and decodes it.
 final class JournalRecordReader {
+  private static final int MAX_GROUP_BYTES = 2 << 20;
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
 
@@ -28,15 +31,41 @@ final class JournalRecordReader {
     this.keys = keys;
   }
 
+  /// Groups records that follow each other in one file, so that each group takes a single read. A
+  /// journal that was written slowly has one record per change.
+  static List<List<RecordLocation>> groupAdjacent(List<RecordLocation> records) {
+    var groups = new ArrayList<List<RecordLocation>>();
+    for (var record : records) {
+      if (groups.isEmpty() || !continues(groups.getLast(), record)) {
+        groups.add(new ArrayList<>());
+      }
+      groups.getLast().add(record);
+    }
+    return groups;
+  }
+
+  private static boolean continues(List<RecordLocation> group, RecordLocation next) {
+    var last = group.getLast();
+    return last.originId().equals(next.originId())
+        && last.file().equals(next.file())
+        && last.offset() + last.bytes() <= next.offset()
+        && next.offset() + next.bytes() - group.getFirst().offset() <= MAX_GROUP_BYTES;
+  }
+
   Future<List<Change>> readChanges(RecordLocation location) {
+    return readChanges(List.of(location));
+  }
+
+  /// Reads one group of [#groupAdjacent].
+  Future<List<Change>> readChanges(List<RecordLocation> group) {
     return read(
-        location,
+        group,
         record -> cipher(record).decryptChanges(JournalBodyCodec.decodeChanges(record.body())));
   }
 
   Future<List<SnapshotRow>> readRows(RecordLocation location) {
     return read(
-        location,
+        List.of(location),
         record ->
             cipher(record)
                 .decryptRows(record.firstSeq(), JournalBodyCodec.decodeRows(record.body())));
@@ -47,19 +76,27 @@ final class JournalRecordReader {
   }
 
   private <T> Future<List<T>> read(
-      RecordLocation location, Function<JournalRecord, List<T>> decodeEntries) {
+      List<RecordLocation> group, Function<JournalRecord, List<T>> decodeEntries) {
+    var first = group.getFirst();
+    int lengthBytes = (int) (group.getLast().offset() - first.offset()) + group.getLast().bytes();
     return env.bus()
         .request(
-            OriginJournalContract.READ_JOURNAL.at(location.originId()),
-            new ReadJournal(location.file(), location.offset(), location.bytes()))
+            OriginJournalContract.READ_JOURNAL.at(first.originId()),
+            new ReadJournal(first.file(), first.offset(), lengthBytes))
         .compose(response -> {
           var bytes = response.bytes().toByteArray();
-          return env.compute(() -> decodeEntries.apply(verify(location, bytes)));
+          return env.compute(() ->
+              group.stream()
+                  .map(location ->
+                      verify(location, bytes, (int) (location.offset() - first.offset())))
+                  .flatMap(record -> decodeEntries.apply(record).stream())
+                  .toList());
         });
   }
 
-  private JournalRecord verify(RecordLocation location, byte[] bytes) {
-    if (JournalRecord.decode(bytes, 0, bytes.length, keys)
+  private JournalRecord verify(RecordLocation location, byte[] bytes, int position) {
+    if (position + location.bytes() <= bytes.length
+        && JournalRecord.decode(bytes, position, position + location.bytes(), keys)
             instanceof JournalRecord.Decoded.Ok(var record, var length)
         && length == location.bytes()
         && isInventoried(record, location)) {
