@@ -1,6 +1,7 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -20,24 +21,28 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.assertj.core.api.SoftAssertions;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Verifies that data written by an earlier build is still readable. The README next to the fixture
-/// describes its content.
+/// Verifies that data written by an earlier build is still readable. The README next to each
+/// fixture describes its content.
 @ExtendWith(NodeLogs.class)
 class StoredDataCompatibilityIT {
   private static final Path FIXTURE =
       Path.of("src/test/resources/compatibility/schema-21").toAbsolutePath();
+  private static final Path SCHEMA_37 = FIXTURE.resolveSibling("schema-37");
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final List<String> JOURNALED_TABLES =
       List.of(
@@ -58,10 +63,12 @@ class StoredDataCompatibilityIT {
   /// Columns that the journal does not reproduce exactly: surrogate keys and background progress.
   private static final String UNJOURNALED_COLUMNS = "{bucket_id,verified,due,since}";
 
-  /// Forgets the inode numbers of tree roots and renews records that would have expired by now.
-  private static final String RELOCATE =
+  /// Forgets the inode numbers of tree roots.
+  private static final String FORGET_ROOTS = "DELETE FROM file_root;";
+
+  /// Renews the records of schema 21 that would have expired by now.
+  private static final String RENEW =
       """
-      DELETE FROM file_root;
       UPDATE forced_health SET until_when = now() + interval '1 day';
       UPDATE scan SET ended = now();
       UPDATE heal_request SET ended = now();
@@ -72,15 +79,15 @@ class StoredDataCompatibilityIT {
 
   @TempDir private Path data;
 
-  @BeforeEach
-  void extractFixture() throws Exception {
+  private void extract(Path fixture) throws Exception {
     new CommandRunner(data)
-        .runChecked("tar", "--no-same-owner", "-xzf", FIXTURE.resolve("data.tar.gz").toString());
+        .runChecked("tar", "--no-same-owner", "-xzf", fixture.resolve("data.tar.gz").toString());
   }
 
   @Test
   void opensWithExistingCatalog() throws Exception {
-    var catalog = restoreDump();
+    extract(FIXTURE);
+    var catalog = restoreDump(FORGET_ROOTS + RENEW);
     try (var node = startNode(catalog)) {
       assertResponses(node, "rest-catalog-only.json");
       await("health override loaded")
@@ -141,19 +148,12 @@ class StoredDataCompatibilityIT {
 
   @Test
   void rebuildsCatalogFromOriginsAlone() throws Exception {
-    var original = restoreDump();
+    extract(FIXTURE);
+    var original = restoreDump(FORGET_ROOTS + RENEW);
     SchemaMigrator.migrate(original);
     var rebuilt = TestPostgres.freshCatalog();
     try (var node = startNode(rebuilt)) {
-      var rest = node.rest();
-      assertThat(rest.get("/admin/catalog").path("state").asText()).isEqualTo("lost");
-      rest.post("/admin/catalog/rebuild", "{}");
-      await("catalog rebuilt")
-          .atMost(TIMEOUT)
-          .untilAsserted(() -> {
-            var catalog = rest.get("/admin/catalog");
-            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("ready");
-          });
+      rebuild(node.rest());
 
       var softly = new SoftAssertions();
       for (var table : JOURNALED_TABLES) {
@@ -171,6 +171,106 @@ class StoredDataCompatibilityIT {
           .containsAll(selectAll(original, "garbage_shard"));
       assertReadableAndWritable(node);
       assertRewritesUntaggedDataOnRequest(node);
+    }
+  }
+
+  private static void rebuild(NodeRestClient rest) throws Exception {
+    assertThat(rest.get("/admin/catalog").path("state").asText()).isEqualTo("lost");
+    rest.post("/admin/catalog/rebuild", "{}");
+    await("catalog rebuilt")
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> {
+          var catalog = rest.get("/admin/catalog");
+          assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("ready");
+        });
+  }
+
+  @Test
+  void rebuildsSchema37FromOriginsAlone() throws Exception {
+    extract(SCHEMA_37);
+    var original = restoreDump(FORGET_ROOTS);
+    SchemaMigrator.migrate(original);
+    var rebuilt = TestPostgres.freshCatalog();
+    try (var node = startNode(rebuilt);
+        var store = new NodeS3Client(node.s3Url())) {
+      rebuild(node.rest());
+
+      for (var table :
+          List.of(
+              "bucket",
+              "bucket_document",
+              "version",
+              "object",
+              "segment",
+              "location",
+              "upload",
+              "part",
+              "policy",
+              "tree",
+              "tree_object")) {
+        assertThat(selectAll(rebuilt, table))
+            .as(table)
+            .isNotEmpty()
+            .containsExactlyInAnyOrderElementsOf(selectAll(original, table));
+      }
+      assertThat(select(rebuilt, BucketUsageAudit.MISMATCHES)).as("rebuilt usage").isEmpty();
+      awaitOriginsHealthy(node.rest(), "files-before", "files-after");
+      assertThat(readInventory(node, store.client()))
+          .containsExactlyInAnyOrderElementsOf(
+              Files.readAllLines(SCHEMA_37.resolve("objects.tsv")));
+    }
+  }
+
+  @Test
+  void upgradeFromSchema37JournalsUsersCredentialsAndAlertSettings() throws Exception {
+    extract(SCHEMA_37);
+    var original = restoreDump(FORGET_ROOTS);
+    var saved = new HashMap<String, JsonNode>();
+    try (var node = startNode(original)) {
+      // Creating a bucket waits until the journal has every earlier change.
+      node.rest().post("/api/v1/users", "{\"name\":\"bob\"}");
+      node.rest().put("/api/v1/buckets/upgraded", "{}");
+      for (var path :
+          List.of(
+              "/api/v1/users", "/api/v1/keys", "/api/v1/tokens", "/api/v1/monitoring/channels")) {
+        saved.put(path, node.rest().get(path));
+      }
+    }
+    var rebuilt = TestPostgres.freshCatalog();
+    try (var node = startNode(rebuilt)) {
+      var rest = node.rest();
+      rebuild(rest);
+
+      for (var before : saved.entrySet()) {
+        for (var field : List.of("id", "name")) {
+          assertThat(rest.get(before.getKey()).findValuesAsText(field))
+              .as(before.getKey())
+              .containsExactlyInAnyOrderElementsOf(before.getValue().findValuesAsText(field));
+        }
+      }
+      assertThat(rest.get("/api/v1/monitoring/channels").findValuesAsText("name")).contains("ops");
+      assertThat(rest.get("/api/v1/monitoring/rules").findValuesAsText("name")).contains("busy");
+      var credentials = new ObjectMapper().readTree(SCHEMA_37.resolve("credentials.json").toFile());
+      assertThat(readWithKey(node, credentials.path("key"))).hasSize(300_001);
+      assertThatThrownBy(() -> readWithKey(node, credentials.path("revoked")))
+          .isInstanceOfSatisfying(
+              S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(403));
+    }
+  }
+
+  private static byte[] readWithKey(RunningNode node, JsonNode key) throws Exception {
+    var provider =
+        StaticCredentialsProvider.create(
+            AwsBasicCredentials.create(
+                key.path("access_key").asText(), key.path("secret_key").asText()));
+    try (var store = new NodeS3Client(node.s3Url())) {
+      return store
+          .client()
+          .getObjectAsBytes(b ->
+              b.bucket("plain-before")
+                  .key("striped")
+                  .overrideConfiguration(c -> c.credentialsProvider(provider)))
+          .asByteArray();
     }
   }
 
@@ -198,13 +298,13 @@ class StoredDataCompatibilityIT {
     return RunningNode.start(data, "--config", "kintsugi.toml", "--postgres", catalog.revealUri());
   }
 
-  private PgConnectionConfig restoreDump() throws Exception {
+  private PgConnectionConfig restoreDump(String adjustments) throws Exception {
     var database = TestPostgres.freshDatabase();
     try (var connection = connect(database);
         var statement = connection.createStatement()) {
       statement.execute(Files.readString(data.resolve("catalog.sql")));
       statement.execute("RESET search_path");
-      statement.execute(RELOCATE);
+      statement.execute(adjustments);
     }
     return database;
   }
@@ -235,18 +335,10 @@ class StoredDataCompatibilityIT {
 
   private static void assertReadableAndWritable(RunningNode node) throws Exception {
     assertResponses(node, "rest-journaled.json");
-    awaitOriginsHealthy(node.rest());
+    awaitOriginsHealthy(
+        node.rest(), "disk-before", "disk-after", "files-before", "files-after", "spare-before");
     try (var store = new NodeS3Client(node.s3Url())) {
-      var inventory = new ArrayList<String>();
-      for (var bucket : store.client().listBuckets().buckets()) {
-        if (bucket.name().startsWith("tree")) {
-          inventory.addAll(readFiles(node.rest(), store.client(), bucket.name()));
-        } else {
-          inventory.addAll(readVersions(store.client(), bucket.name()));
-          inventory.addAll(completeUploads(store.client(), bucket.name()));
-        }
-      }
-      assertThat(inventory)
+      assertThat(readInventory(node, store.client()))
           .containsExactlyInAnyOrderElementsOf(Files.readAllLines(FIXTURE.resolve("objects.tsv")));
       assertThat(node.rest().deepScanIssues()).as("issues found by a deep scan").isEmpty();
 
@@ -258,9 +350,22 @@ class StoredDataCompatibilityIT {
     }
   }
 
-  private static void awaitOriginsHealthy(NodeRestClient rest) {
-    for (var id :
-        List.of("disk-before", "disk-after", "files-before", "files-after", "spare-before")) {
+  /// Returns the lines of `objects.tsv`. Completes the open uploads in order to read them.
+  private static List<String> readInventory(RunningNode node, S3Client s3) throws Exception {
+    var inventory = new ArrayList<String>();
+    for (var bucket : s3.listBuckets().buckets()) {
+      if (bucket.name().startsWith("tree")) {
+        inventory.addAll(readFiles(node.rest(), s3, bucket.name()));
+      } else {
+        inventory.addAll(readVersions(s3, bucket.name()));
+        inventory.addAll(completeUploads(s3, bucket.name()));
+      }
+    }
+    return inventory;
+  }
+
+  private static void awaitOriginsHealthy(NodeRestClient rest, String... ids) {
+    for (var id : ids) {
       await(id + " healthy")
           .atMost(TIMEOUT)
           .until(() -> rest.get("/api/v1/origins/" + id).path("healthy").asBoolean());
