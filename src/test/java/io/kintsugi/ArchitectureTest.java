@@ -336,6 +336,17 @@ class ArchitectureTest {
   }
 
   @Test
+  void extractNeedsNoNodeOrDatabase() {
+    noClasses()
+        .that()
+        .resideInAPackage(BASE + ".extract..")
+        .should()
+        .dependOnClassesThat()
+        .resideInAnyPackage("io.vertx..", "java.sql..", BASE + ".sql..", BASE + ".core.bus..")
+        .check(CODE);
+  }
+
+  @Test
   void pureClassesUseNoIoOrConcurrency() {
     noClasses()
         .that(describe("are @Pure", ArchitectureTest::isPure))

@@ -12,6 +12,7 @@ import io.kintsugi.cli.command.ClusterKeyCommand;
 import io.kintsugi.cli.command.CompletionCommand;
 import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.ExplainCommand;
+import io.kintsugi.cli.command.ExtractCommand;
 import io.kintsugi.cli.command.GcCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
@@ -86,6 +87,7 @@ final class CommandRegistry {
           CatalogCommand.class,
           RebuildCatalogCommand.class,
           ClusterKeyCommand.class,
+          ExtractCommand.class,
           BackupCommand.class,
           RestoreCommand.class,
           ProfilesCommand.class,

@@ -112,6 +112,22 @@ public final class ShardBlock {
     return reservedZero ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
   }
 
+  /// The shard that a block claims to belong to.
+  public record Owner(WriteId writeId, int index) {}
+
+  /// Identifies a shard whose header is damaged. Returns null unless the header of a block with
+  /// number 0 is at `offset`. Nothing is verified.
+  public static @Nullable Owner ownerOfFirstBlock(byte[] source, int offset) {
+    var bytes = ByteBuffer.wrap(source);
+    return source.length - offset >= StripeLayout.BLOCK_HEADER_BYTES
+            && bytes.getInt(offset + MAGIC_OFFSET) == MAGIC
+            && bytes.getLong(offset + NUMBER_OFFSET) == 0
+        ? new Owner(
+            WriteId.read(source, offset + WRITE_ID_OFFSET),
+            Byte.toUnsignedInt(source[offset + INDEX_OFFSET]))
+        : null;
+  }
+
   private static boolean isTagZero(ByteBuffer head) {
     return head.getLong(TAG_OFFSET) == 0
         && head.getLong(TAG_OFFSET + 8) == 0

@@ -23,8 +23,8 @@ import picocli.CommandLine.Model.ArgSpec;
 
 /// Runs every command with `--json` against a stub node (F8).
 class AllCommandsTest {
-  /// These need FUSE or start a node. Their integration tests cover them.
-  private static final Set<String> NOT_RUN = Set.of("mount", "unmount", "demo");
+  /// These need FUSE or disks, or start a node. Their integration tests cover them.
+  private static final Set<String> NOT_RUN = Set.of("mount", "unmount", "extract", "demo");
 
   /// Invocations that placeholders for the required arguments do not reach.
   private static final List<String> VARIANTS =

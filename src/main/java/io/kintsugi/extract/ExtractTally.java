@@ -1,0 +1,41 @@
+package io.kintsugi.extract;
+
+import java.util.List;
+
+/// Counts the outcomes for an [ExtractSummary].
+final class ExtractTally {
+  private long objects;
+  private long bytes;
+  private long alreadyPresent;
+  private long uncertain;
+  private long unauthenticated;
+  private long notRestored;
+  private long dataMissing;
+
+  void add(IndexedVersion version, boolean wasPresent, boolean authenticated) {
+    if (!version.marker()) {
+      objects++;
+      bytes += version.sizeBytes();
+      alreadyPresent += wasPresent ? 1 : 0;
+      uncertain += version.uncertain() ? 1 : 0;
+      unauthenticated += authenticated ? 0 : 1;
+    }
+  }
+
+  void add(ExtractListener.NotRestored object) {
+    notRestored++;
+    dataMissing += object.reason() == ExtractListener.Reason.DATA_MISSING ? 1 : 0;
+  }
+
+  ExtractSummary toSummary(List<String> journalProblems) {
+    return new ExtractSummary(
+        objects,
+        bytes,
+        alreadyPresent,
+        uncertain,
+        unauthenticated,
+        notRestored,
+        dataMissing,
+        journalProblems);
+  }
+}
