@@ -108,8 +108,8 @@ class AlertFailoverIT {
     try (var connection = database.connect();
         var statement = connection.createStatement()) {
       statement.execute(
-          "DELETE FROM change WHERE seq = (SELECT seq FROM change_sequence);"
-              + " UPDATE change_sequence SET seq = seq - 1");
+          "DELETE FROM change WHERE seq >= (SELECT max(seq) FROM change WHERE body::text LIKE '%alert.channel%');"
+              + " UPDATE change_sequence SET seq = (SELECT max(seq) FROM change)");
     }
     try (var node = RunningNode.start(data, flags)) {
       webhook.awaitAccepted("firing: The catalog is fenced");
