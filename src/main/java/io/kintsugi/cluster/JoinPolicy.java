@@ -1,7 +1,6 @@
 package io.kintsugi.cluster;
 
 import io.kintsugi.core.Pure;
-import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
@@ -21,9 +20,9 @@ final class JoinPolicy {
   ///   other origins
   static @Nullable String findStoreConflict(
       String databaseStore,
-      Map<Path, String> diskStores,
+      Map<String, String> diskStores,
       @Nullable String rememberedStore,
-      Path storeFile,
+      String storeFile,
       boolean clustered) {
     if (diskStores.containsValue(databaseStore)) {
       return null;
@@ -34,7 +33,7 @@ final class JoinPolicy {
     if (clustered && !diskStores.isEmpty()) {
       return "its disks (%s) belong to store %s%s"
           .formatted(
-              diskStores.keySet().stream().map(Path::toString).collect(Collectors.joining(", ")),
+              String.join(", ", diskStores.keySet()),
               diskStores.values().stream().distinct().collect(Collectors.joining(" and ")),
               wayOut);
     }

@@ -87,7 +87,7 @@ public final class StoreGuard {
                   .equals(Files.getAttribute(Path.of("/"), "unix:dev"))
           ? Optional.of(disk.toString())
           : Optional.empty();
-    } catch (IOException | UnsupportedOperationException _) {
+    } catch (IOException _) {
       return Optional.empty();
     }
   }
@@ -98,7 +98,7 @@ public final class StoreGuard {
         databaseStore,
         probeDisks(StoreGuard::readStoreId),
         rememberedStore,
-        storeFile,
+        storeFile.toString(),
         config.cluster() != null);
   }
 
@@ -114,16 +114,16 @@ public final class StoreGuard {
   }
 
   /// Examines the configured local disks in parallel, and omits those that hang.
-  private Map<Path, String> probeDisks(Function<Path, Optional<String>> probe) {
+  private Map<String, String> probeDisks(Function<Path, Optional<String>> probe) {
     var probes = new LinkedHashMap<Path, MountProbe<Optional<String>>>();
     localDisks().forEach(disk -> probes.put(disk, new MountProbe<>(() -> probe.apply(disk))));
     long deadlineNanos = System.nanoTime() + DISK_TIMEOUT.toNanos();
-    var results = new LinkedHashMap<Path, String>();
+    var results = new LinkedHashMap<String, String>();
     probes.forEach((disk, running) ->
         running
             .await(Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime())))
             .flatMap(Function.identity())
-            .ifPresent(result -> results.put(disk, result)));
+            .ifPresent(result -> results.put(disk.toString(), result)));
     return results;
   }
 

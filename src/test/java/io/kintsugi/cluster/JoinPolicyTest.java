@@ -2,7 +2,6 @@ package io.kintsugi.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -57,8 +56,8 @@ class JoinPolicyTest {
 
   @Test
   void nodeOfAnotherStoreIsRefusedWithBothIds() {
-    var file = Path.of("/data/store-id");
-    var foreign = Map.of(Path.of("/mnt/a"), "old");
+    var file = "/data/store-id";
+    var foreign = Map.of("/mnt/a", "old");
     assertThat(JoinPolicy.findStoreConflict("new", foreign, "new", file, true))
         .contains("(/mnt/a) belong to store old", "holds store new", "rebuild-catalog");
     assertThat(JoinPolicy.findStoreConflict("new", Map.of(), "old", file, false))
@@ -67,8 +66,8 @@ class JoinPolicyTest {
 
   @Test
   void blankNodeOrNodeWithOneStrayDiskMayJoin() {
-    var file = Path.of("/data/store-id");
-    var mixed = Map.of(Path.of("/mnt/a"), "old", Path.of("/mnt/b"), "new");
+    var file = "/data/store-id";
+    var mixed = Map.of("/mnt/a", "old", "/mnt/b", "new");
     assertThat(JoinPolicy.findStoreConflict("new", Map.of(), null, file, true)).isNull();
     assertThat(JoinPolicy.findStoreConflict("new", mixed, "old", file, true)).isNull();
   }
