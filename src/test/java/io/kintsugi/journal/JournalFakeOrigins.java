@@ -1,5 +1,6 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
@@ -107,6 +108,8 @@ final class JournalFakeOrigins {
         _ -> Future.succeededFuture(RecordedOrigins.NONE));
     bus.handle(
         OriginRegistryContract.RESTORE_ORIGINS, _ -> Future.succeededFuture(new EmptyResponse()));
+    bus.handle(
+        CatalogJournalContract.RESTORE_TABLES, _ -> Future.succeededFuture(new EmptyResponse()));
     bus.handle(
         OriginRegistryContract.ATTACH_ORIGINS,
         request -> {
