@@ -488,6 +488,8 @@ class ArchitectureTest {
             .filter(method -> !method.equals("JobContract.GET_JOB"))
             // So does each verticle that has reloadable settings.
             .filter(method -> !method.equals("ConfigContract.RECONFIGURE"))
+            // The node itself replaces its database.
+            .filter(method -> !method.equals("DatabaseContract.REPLACE"))
             .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));

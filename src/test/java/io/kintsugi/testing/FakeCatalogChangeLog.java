@@ -54,6 +54,7 @@ public final class FakeCatalogChangeLog {
     bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> succeeded(state()));
     bus.handle(CatalogJournalContract.READ_CHANGES, request -> succeeded(read(request)));
     bus.handle(CatalogJournalContract.SET_FENCE, request -> succeeded(setFence(request)));
+    bus.handle(CatalogJournalContract.RESTORE_TABLES, _ -> succeeded(new EmptyResponse()));
     bus.handle(
         CatalogJournalContract.BEGIN_REBUILD,
         request -> succeeded(beginRebuild(request.fromEmpty())));
