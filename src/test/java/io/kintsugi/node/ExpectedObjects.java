@@ -25,6 +25,10 @@ final class ExpectedObjects {
       return NodeS3Client.randomBytes(31 * seed + number, sizes.get(number));
     }
 
+    boolean matches(byte[] actual) {
+      return !isNone() && Arrays.equals(bytes(), actual);
+    }
+
     byte[] bytes() {
       var bytes = new byte[sizes.stream().mapToInt(Integer::intValue).sum()];
       int offset = 0;
@@ -118,6 +122,6 @@ final class ExpectedObjects {
   private static boolean isSame(Content content, byte @Nullable [] actual) {
     return actual == null
         ? content.isNone()
-        : !content.isNone() && Arrays.equals(content.bytes(), actual);
+        : content.matches(actual);
   }
 }

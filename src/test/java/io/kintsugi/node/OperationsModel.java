@@ -1,5 +1,10 @@
 package io.kintsugi.node;
 
+import java.util.Map;
+import java.util.HashMap;
+import io.kintsugi.cli.CliResult;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.extract.Extractor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -20,7 +25,8 @@ import java.util.Random;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 
-/// Operates a real node and tracks the objects, layouts and origins that it has acknowledged.
+/// Operates a real node and tracks the objects, versions, credentials, layouts and origins that it
+/// has acknowledged.
 ///
 /// The operations stay within what the store promises to survive: the active origins always suffice
 /// for every layout, and one fault is healed before the next is injected. Otherwise they do not
@@ -35,7 +41,9 @@ final class OperationsModel implements AutoCloseable {
     CHANGE_LAYOUT,
     DAMAGE_SHARDS,
     RESTART,
-    LOSE_DATABASE
+    DAMAGE_DATABASE,
+    LOSE_DATABASE,
+    LOSE_DATA_DIRECTORY
   }
 
   private static final Duration TIMEOUT = Duration.ofSeconds(75);
@@ -86,6 +94,8 @@ final class OperationsModel implements AutoCloseable {
   private final NodeDatabase database;
   private final List<BucketModel> buckets =
       List.of(new BucketModel("first"), new BucketModel("second"));
+  private final ExpectedVersions versions = new ExpectedVersions();
+  private final ExpectedCredentials credentials = new ExpectedCredentials();
   private final List<String> active = new ArrayList<>();
   private final List<String> draining = new ArrayList<>();
   private final List<String> removed = new ArrayList<>();
@@ -101,6 +111,7 @@ final class OperationsModel implements AutoCloseable {
     this.random = random;
     for (int i = 1; i <= INITIAL_ORIGINS; i++) {
       active.add("disk-" + i);
+      Files.createDirectories(root(active.getLast()));
     }
     configFile = directory.resolve("kintsugi.toml");
     configureCurrentOrigins();
@@ -112,6 +123,11 @@ final class OperationsModel implements AutoCloseable {
   void populate() throws Exception {
     for (var bucket : buckets) {
       changeLayout(bucket, active.size());
+    }
+    // This layout fits every pool that the operations can produce.
+    rest.put("/api/v1/buckets/" + ExpectedVersions.BUCKET, "{\"layout\":{\"k\":2,\"m\":1}}");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      versions.populate(store.client(), random);
     }
     for (int i = 0; i < 3; i++) {
       writeObjects();
@@ -137,11 +153,13 @@ final class OperationsModel implements AutoCloseable {
         stop();
         start();
       }
+      case DAMAGE_DATABASE -> damageDatabase();
       case LOSE_DATABASE -> loseDatabase();
+      case LOSE_DATA_DIRECTORY -> loseDataDirectory();
     }
   }
 
-  /// Puts, overwrites and deletes a few objects. Every request must succeed.
+  /// Puts, overwrites and deletes a few objects and versions, and changes a credential. Every request must succeed.
   void writeObjects() {
     try (var store = new NodeS3Client(node.s3Url())) {
       for (int i = 0; i < 5; i++) {
@@ -161,6 +179,10 @@ final class OperationsModel implements AutoCloseable {
           store.put(bucket.name, key, content.bytes());
         }
         bucket.objects.recordAcknowledged(key, content);
+      }
+      logDetail(credentials.change(node, random));
+      for (int i = 0; i < 2; i++) {
+        logDetail(versions.change(store.client(), random));
       }
     }
   }
@@ -307,6 +329,36 @@ final class OperationsModel implements AutoCloseable {
     rest = node.rest();
   }
 
+  /// Damages a file of the stopped database. The node must notice that and rebuild by itself.
+  private void damageDatabase() throws Exception {
+    var relation = pick(List.of("version", "location", "bucket", "access.credential", "version_pkey"));
+    var table = database.query("SELECT pg_relation_filepath('" + relation + "')").getFirst();
+    // After a crash, PostgreSQL would repair recently written pages from its log.
+    node.terminate();
+    boolean controlFile = random.nextInt(4) == 0;
+    var path = node.data().resolve("postgres/data").resolve(controlFile ? "global/pg_control" : table);
+    boolean truncate = random.nextBoolean();
+    logDetail((truncate ? "truncate " : "corrupt ") + (controlFile ? "pg_control" : relation));
+    try (var file = new RandomAccessFile(path.toFile(), "rw")) {
+      if (truncate) {
+        file.setLength(0);
+      } else {
+        file.seek(100);
+        file.writeBytes("rot");
+      }
+    }
+    long before = countSetAsideDatabases();
+    start();
+    eventually(() -> assertThat(countSetAsideDatabases()).isEqualTo(before + 1));
+    awaitRebuilt();
+  }
+
+  private long countSetAsideDatabases() throws IOException {
+    try (var files = Files.list(node.data().resolve("postgres"))) {
+      return files.filter(file -> file.getFileName().toString().startsWith("set-aside-")).count();
+    }
+  }
+
   /// Rebuilds either with an outdated configuration and the removed disks still attached, or with
   /// only the current disks.
   private void loseDatabase() throws Exception {
@@ -314,6 +366,34 @@ final class OperationsModel implements AutoCloseable {
     TestPostgres.unlinkBinaries(node.data());
     discard(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
+    discardRemovedDisks();
+    start();
+    log("  rebuild");
+    if (rest.get("/admin/catalog").path("rebuild").isNull()) {
+      rest.post("/admin/catalog/rebuild", "{}");
+    }
+    awaitRebuilt();
+  }
+
+  /// Keeps only the cluster key, the configuration file and the disks.
+  private void loseDataDirectory() throws Exception {
+    stop();
+    var key = Files.createTempFile(directory, "cluster", ".key");
+    Files.writeString(key, Files.readString(node.data().resolve("cluster.key")));
+    TestPostgres.unlinkBinaries(node.data());
+    discard(node.data());
+    discardRemovedDisks();
+    var arguments = new ArrayList<>(List.of("--key-file", key.toString()));
+    currentOrigins().forEach(id -> arguments.add(root(id).toString()));
+    log("  recover");
+    var result = RunningNode.recover(node.data(), arguments);
+    assertThat(result.exitCode()).as("%s", result).isZero();
+    start();
+    assertMatchesNode();
+    hasUndetectedDamage = true;
+  }
+
+  private void discardRemovedDisks() throws IOException {
     if (discardsRemovedDisks) {
       logDetail("discard removed disks and configure the current ones");
       for (var id : removed) {
@@ -322,9 +402,9 @@ final class OperationsModel implements AutoCloseable {
       removed.clear();
       configureCurrentOrigins();
     }
-    start();
-    log("  rebuild");
-    rest.post("/admin/catalog/rebuild", "{}");
+  }
+
+  private void awaitRebuilt() throws Exception {
     eventually(
         () -> assertThat(rest.get("/admin/catalog").path("rebuild").hasNonNull("ended")).isTrue());
     var catalog = rest.get("/admin/catalog");
@@ -350,7 +430,9 @@ final class OperationsModel implements AutoCloseable {
         assertThat(new ErasureLayout(layout.path("k").asInt(), layout.path("m").asInt()))
             .isEqualTo(bucket.layout);
       }
+      versions.assertMatches(store.client());
     }
+    credentials.assertMatches(node);
     assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
     assertThat(rest.get(ORIGINS).path("origins").findValuesAsText("id"))
         .containsExactlyInAnyOrderElementsOf(currentOrigins());
@@ -358,6 +440,9 @@ final class OperationsModel implements AutoCloseable {
 
   /// Asserts that all background work ends, leaving every object intact and in its bucket's layout.
   void assertConverges() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      versions.completeUploads(store.client(), random);
+    }
     log("await drains, heals and re-encoding");
     for (var id : List.copyOf(draining)) {
       removeWhenDrained(id);
@@ -375,6 +460,46 @@ final class OperationsModel implements AutoCloseable {
     }
     assertMatchesNode();
     log("converged");
+  }
+
+  /// Stops the node right after some writes, and extracts everything from all disks but one.
+  void assertExtractAgrees() throws Exception {
+    writeObjects();
+    stop();
+    var disks = new ArrayList<>(active);
+    log("extract without " + disks.remove(random.nextInt(disks.size())));
+    var target = directory.resolve("extracted");
+    var command = new ArrayList<>(List.of("extract", "--versions", "--to", target.toString()));
+    if (random.nextBoolean()) {
+      command.addAll(List.of("--key-file", node.data().resolve("cluster.key").toString()));
+    }
+    disks.forEach(id -> command.add(root(id).toString()));
+    var result = CliResult.run(Map.of(), command.toArray(String[]::new));
+    assertThat(result.code()).as("%s", result).isZero();
+
+    var expected = new HashMap<String, Content>();
+    for (var bucket : buckets) {
+      for (var key : bucket.objects.presentKeys()) {
+        expected.put(bucket.name + "/" + key + " null true", bucket.objects.contentOf(key));
+      }
+    }
+    for (var version : versions.versions()) {
+      boolean latest = versions.latestIds().containsValue(version.id());
+      expected.put("%s/%s %s %s".formatted(ExpectedVersions.BUCKET, version.key(), version.id(), latest), version.content());
+    }
+    for (var line : Files.readAllLines(Extractor.manifestPath(target))) {
+      var entry = AdminApiClient.readTree(line);
+      var name = "%s/%s %s %s".formatted(entry.path("bucket").asText(), entry.path("key").asText(), entry.path("version").asText(), entry.path("current"));
+      assertThat(expected).containsKey(name);
+      var content = expected.remove(name);
+      assertThat(
+              entry.hasNonNull("path")
+                  ? content.matches(Files.readAllBytes(target.resolve(entry.path("path").asText())))
+                  : content.isNone())
+          .as("content of " + name)
+          .isTrue();
+    }
+    assertThat(expected).as("versions that were not extracted").isEmpty();
   }
 
   private void awaitHealed() throws Exception {
@@ -403,9 +528,8 @@ final class OperationsModel implements AutoCloseable {
     return Stream.concat(active.stream(), draining.stream()).toList();
   }
 
-  /// Added origins are outside the data directory, where the node cannot find them by convention.
   private Path root(String id) {
-    return directory.resolve(id.startsWith("disk-") ? "data/origins" : "mnt").resolve(id);
+    return directory.resolve("mnt").resolve(id);
   }
 
   /// Renames the directory, because deleting it would race with the node's writes.

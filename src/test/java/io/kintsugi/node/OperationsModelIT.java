@@ -44,6 +44,7 @@ class OperationsModelIT {
           model.assertMatchesNode();
         }
         model.assertConverges();
+        model.assertExtractAgrees();
         System.out.printf("Seed %d passed:%n%s%n", seed, model.history());
       } catch (Exception | AssertionError failure) {
         throw new AssertionError(
@@ -54,15 +55,15 @@ class OperationsModelIT {
     }
   }
 
-  /// Includes every operation at least once. The database is lost last, so that the effects of all
-  /// other operations must be recoverable.
+  /// Includes every operation at least once. The data directory is lost last, so that the effects of
+  /// all other operations must be recoverable.
   private static List<Operation> plan(Random random, int extraOperations) {
     var all = List.of(Operation.values());
     var operations = new ArrayList<>(all);
-    operations.remove(Operation.LOSE_DATABASE);
+    operations.remove(Operation.LOSE_DATA_DIRECTORY);
     random.ints(extraOperations, 0, all.size()).mapToObj(all::get).forEach(operations::add);
     Collections.shuffle(operations, random);
-    operations.add(Operation.LOSE_DATABASE);
+    operations.add(Operation.LOSE_DATA_DIRECTORY);
     return operations;
   }
 }
