@@ -1,5 +1,6 @@
 package io.kintsugi.backup;
 
+import io.kintsugi.common.JournaledWriter;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.backup.BackupArchive.SchemaDump;
@@ -88,7 +89,10 @@ public final class BackupVerticle extends VerticleBase {
   private Future<BackupFile> create(RuntimeEnvironment env) {
     var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
     var history = new HistoryBackup(env).export();
-    return blocking(() -> repository().read(now))
+    // A scheduled backup must not replace a good file with that of an empty or outdated database.
+    return new JournaledWriter(env.bus())
+        .requireUnfenced()
+        .compose(_ -> blocking(() -> repository().read(now)))
         .compose(archive ->
             history
                 .compose(dump -> blocking(() -> encode(archive.with(dump), List.of())))
@@ -127,18 +131,20 @@ public final class BackupVerticle extends VerticleBase {
 
   private Future<BackupSummary> restoreTables(
       RuntimeEnvironment env, BackupArchive archive, boolean dryRun) {
-    return blocking(() -> repository().write(archive, dryRun))
-        .compose(restored -> {
-          var summary = restored.summary();
-          if (dryRun || archive.schemas().isEmpty()) {
-            return Future.succeededFuture(summary);
-          }
-          LOG.warn("Backup restored createdAt={}", summary.createdAt());
-          env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
-          return PolicyBackup.restore(env, restored.policies())
-              .andThen(_ -> env.bus().publish(BackupContract.BACKUP_RESTORED, summary))
-              .map(summary);
-        });
+    if (dryRun || archive.schemas().isEmpty()) {
+      return blocking(() -> repository().write(archive, true).summary());
+    }
+    return new JournaledWriter(env.bus())
+        .write(() ->
+            blocking(() -> repository().write(archive, false))
+                .compose(restored -> {
+                  var summary = restored.summary();
+                  LOG.warn("Backup restored createdAt={}", summary.createdAt());
+                  env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+                  return PolicyBackup.restore(env, restored.policies())
+                      .andThen(_ -> env.bus().publish(BackupContract.BACKUP_RESTORED, summary))
+                      .map(summary);
+                }));
   }
 
   /// The tables are committed by now, so a failure is reported as a skipped schema.

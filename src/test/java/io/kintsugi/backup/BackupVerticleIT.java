@@ -1,5 +1,7 @@
 package io.kintsugi.backup;
 
+import io.kintsugi.catalog.CatalogFenceStub;
+import io.kintsugi.contract.catalog.FenceCode;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -54,6 +56,8 @@ class BackupVerticleIT {
 
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient client = TestBusClient.deploy(vertx);
+  private final CatalogFenceStub catalog =
+      client.create(() -> new CatalogFenceStub(client.env().bus()));
   private final PgConnectionConfig database = TestPostgres.freshCatalog();
   @TempDir private Path data;
 
@@ -122,6 +126,24 @@ class BackupVerticleIT {
     assertThat(sql("SELECT string_agg(name, ' ' ORDER BY name) FROM access.used_user_name"))
         .isEqualTo("admin audited later removed zoë");
     assertThat(sql("SELECT id FROM access.ended_session")).isEqualTo("s1");
+  }
+
+  @Test
+  void restoreDoesNotReviveRevokedCredential() throws Exception {
+    var backup = backup();
+    sql("DELETE FROM access.credential; INSERT INTO access.revoked_credential VALUES ('k1')");
+    assertThat(restore(backup).tables()).contains(new TableRows("access.credential", 0));
+    assertThat(sql("SELECT count(*) FROM access.credential")).isEqualTo("0");
+    assertThat(sql("SELECT id FROM access.revoked_credential")).isEqualTo("k1");
+  }
+
+  @Test
+  void fencedCatalogIsNeitherBackedUpNorChanged() throws Exception {
+    var backup = backup();
+    sql("DELETE FROM access.app_user WHERE name <> 'admin'");
+    catalog.setFence(FenceCode.LOST);
+    assertRefused(backup, FailureCode.UNAVAILABLE, "stub");
+    assertThatThrownBy(this::backup).hasMessageContaining("stub");
   }
 
   @Test

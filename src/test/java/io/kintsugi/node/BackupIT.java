@@ -70,6 +70,7 @@ class BackupIT {
       assertThat(run("restore " + backup).out()).contains("Changed policy retention/photos");
 
       assertThat(runAs(token, "status").code()).isZero();
+      assertThat(runAs(revoked.path("token").asText(), "status").err()).contains("AUTH_ERROR");
       assertThat(run("status").out()).doesNotContain("Reminder");
       assertThat(aggregate(node)).isEqualTo(metrics).contains("30");
       assertThat(node.rest().get("/api/v1/monitoring/rules/HealStalled").path("threshold").asInt())
