@@ -1,9 +1,9 @@
 package io.kintsugi.backup;
 
-import io.kintsugi.common.JournaledWriter;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.backup.BackupArchive.SchemaDump;
+import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupFile;
 import io.kintsugi.contract.BackupContract.BackupSummary;

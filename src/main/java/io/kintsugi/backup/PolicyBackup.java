@@ -2,6 +2,7 @@ package io.kintsugi.backup;
 
 import io.kintsugi.backup.BackupArchive.SchemaDump;
 import io.kintsugi.backup.BackupArchive.TableDump;
+import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
@@ -9,8 +10,6 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
-import io.kintsugi.contract.retention.RetentionPolicy;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -125,7 +124,7 @@ final class PolicyBackup {
               CatalogPolicyContract.SAVE_POLICY_ROW,
               new SavePolicyRow(policy.kind(), json.encode(), policy.currentVersion()));
     }
-    var saved = JsonCodec.decode(json.encode(), RetentionPolicy.class);
+    var saved = StoredPolicyCodec.decodeRetentionPolicy(json.encode());
     return env.bus()
         .request(
             RetentionContract.CHANGE_RETENTION_POLICY,

@@ -97,7 +97,7 @@ final class SchemaTables {
             case AddMissing missing -> addMissing(table, missing);
             case MergeLog log -> merge(table, log);
             case Replace _, Omit _ ->
- Long.parseLong(strings("SELECT count(*) FROM " + qualify(table.name())).getFirst());
+                Long.parseLong(strings("SELECT count(*) FROM " + qualify(table.name())).getFirst());
           };
       written.add(new TableRows(dump.feature() + "." + table.name(), rows));
     }

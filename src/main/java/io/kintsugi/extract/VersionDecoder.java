@@ -110,7 +110,7 @@ final class VersionDecoder {
     if (clusterKey == null) {
       throw new NotRestoredException(
           ExtractListener.Reason.KEY_MISSING,
-          "it is encrypted with SSE-S3; supply the cluster key with --cluster-key-file");
+          "it is encrypted with SSE-S3; supply the cluster key with --key-file");
     }
     try {
       return DataKey.open(clusterKey, null, bucket, key, headers);

@@ -1,13 +1,12 @@
 package io.kintsugi.backup;
 
-import io.kintsugi.catalog.CatalogFenceStub;
-import io.kintsugi.contract.catalog.FenceCode;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.analytics.AnalyticsControlVerticle;
 import io.kintsugi.analytics.AnalyticsWorkerVerticle;
+import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupSummary;
 import io.kintsugi.contract.BackupContract.CreateBackup;
@@ -22,6 +21,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.ClusterKey;

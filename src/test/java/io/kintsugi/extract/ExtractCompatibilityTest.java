@@ -48,7 +48,7 @@ class ExtractCompatibilityTest {
                 data.resolve("out"),
                 Map.of(),
                 "--versions",
-                "--cluster-key-file",
+                "--key-file",
                 data.resolve("cluster.key").toString())
             .expectExit(0);
     var lines = new ArrayList<String>();

@@ -39,14 +39,17 @@ final class ExpectedCredentials {
       var user = "user-" + accounts.size();
       cli(node, "users add " + user + " --permission monitoring:read");
       var token = cli(node, "tokens add --user " + user);
-      var key = cli(node, "keys add --user " + user + " --grant " + ExpectedVersions.BUCKET + "=read");
+      var key =
+          cli(node, "keys add --user " + user + " --grant " + ExpectedVersions.BUCKET + "=read");
       accounts.add(new Account(user, token, key));
       return "add " + user;
     }
     var account = present.get(random.nextInt(present.size()));
     boolean revokesKey = random.nextBoolean();
     if (removed.add(revokesKey ? account.accessKey() : account.tokenId())) {
-      cli(node, revokesKey ? "keys remove " + account.accessKey() : "tokens remove " + account.tokenId());
+      cli(
+          node,
+          revokesKey ? "keys remove " + account.accessKey() : "tokens remove " + account.tokenId());
       return "revoke the " + (revokesKey ? "key" : "token") + " of " + account.user();
     }
     cli(node, "users remove " + account.user());
@@ -60,7 +63,11 @@ final class ExpectedCredentials {
         .containsExactlyInAnyOrderElementsOf(Stream.concat(Stream.of("admin"), users).toList());
     for (var account : accounts) {
       var environment =
-          Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", account.token().path("token").asText());
+          Map.of(
+              "KINTSUGI_URL",
+              node.httpUrl(),
+              "KINTSUGI_TOKEN",
+              account.token().path("token").asText());
       assertThat(CliResult.run(environment, "cluster-key").err().contains("AUTH_ERROR"))
           .as("the token of %s is refused", account.user())
           .isEqualTo(removed.contains(account.tokenId()));
@@ -71,16 +78,22 @@ final class ExpectedCredentials {
   }
 
   private static int listWith(RunningNode node, Account account) {
-    var key = AwsBasicCredentials.create(account.accessKey(), account.key().path("secret_key").asText());
+    var key =
+        AwsBasicCredentials.create(account.accessKey(), account.key().path("secret_key").asText());
     try (var store = new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(key))) {
-      return store.client().listObjectsV2(request -> request.bucket(ExpectedVersions.BUCKET)).sdkHttpResponse().statusCode();
+      return store
+          .client()
+          .listObjectsV2(request -> request.bucket(ExpectedVersions.BUCKET))
+          .sdkHttpResponse()
+          .statusCode();
     } catch (S3Exception e) {
       return e.statusCode();
     }
   }
 
   private static JsonNode cli(RunningNode node, String command) {
-    var result = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), (command + " --json").split(" ", -1));
+    var result =
+        CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), (command + " --json").split(" ", -1));
     assertThat(result.code()).as("%s: %s", command, result).isZero();
     return result.json();
   }

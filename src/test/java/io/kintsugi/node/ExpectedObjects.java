@@ -120,8 +120,6 @@ final class ExpectedObjects {
   }
 
   private static boolean isSame(Content content, byte @Nullable [] actual) {
-    return actual == null
-        ? content.isNone()
-        : content.matches(actual);
+    return actual == null ? content.isNone() : content.matches(actual);
   }
 }

@@ -40,7 +40,9 @@ final class ExpectedVersions {
   /// Enables versioning, and leaves one upload completed and another open.
   void populate(S3Client s3, Random random) {
     s3.putBucketVersioning(request ->
-        request.bucket(BUCKET).versioningConfiguration(config -> config.status(BucketVersioningStatus.ENABLED)));
+        request
+            .bucket(BUCKET)
+            .versioningConfiguration(config -> config.status(BucketVersioningStatus.ENABLED)));
     continueUpload(s3, KEYS.getFirst(), random);
     continueUpload(s3, KEYS.getFirst(), random);
     continueUpload(s3, KEYS.getLast(), random);
@@ -69,7 +71,9 @@ final class ExpectedVersions {
       return "delete marker " + key;
     }
     var content = new Content(random.nextInt(), List.of(random.nextBoolean() ? 900 : 200_000));
-    var put = s3.putObject(request -> request.bucket(BUCKET).key(key), RequestBody.fromBytes(content.bytes()));
+    var put =
+        s3.putObject(
+            request -> request.bucket(BUCKET).key(key), RequestBody.fromBytes(content.bytes()));
     versions.add(new Version(key, put.versionId(), content));
     return "new version " + key;
   }
@@ -78,7 +82,8 @@ final class ExpectedVersions {
   private String continueUpload(S3Client s3, String key, Random random) {
     var open = uploads.remove(key);
     if (open == null) {
-      var content = new Content(random.nextInt(), List.of(MIN_PART_BYTES, 1 + random.nextInt(200_000)));
+      var content =
+          new Content(random.nextInt(), List.of(MIN_PART_BYTES, 1 + random.nextInt(200_000)));
       var id = s3.createMultipartUpload(request -> request.bucket(BUCKET).key(key)).uploadId();
       uploads.put(key, new Upload(key, id, content, uploadPart(s3, key, id, content, 1)));
       return "start upload " + key;
@@ -86,13 +91,17 @@ final class ExpectedVersions {
     var lastPart = uploadPart(s3, key, open.id(), open.content(), 2);
     var completed =
         s3.completeMultipartUpload(request ->
-            request.bucket(BUCKET).key(key).uploadId(open.id())
+            request
+                .bucket(BUCKET)
+                .key(key)
+                .uploadId(open.id())
                 .multipartUpload(upload -> upload.parts(open.firstPart(), lastPart)));
     versions.add(new Version(key, completed.versionId(), open.content()));
     return "complete upload " + key;
   }
 
-  private static CompletedPart uploadPart(S3Client s3, String key, String id, Content content, int number) {
+  private static CompletedPart uploadPart(
+      S3Client s3, String key, String id, Content content, int number) {
     var part =
         s3.uploadPart(
             request -> request.bucket(BUCKET).key(key).uploadId(id).partNumber(number),
@@ -125,8 +134,11 @@ final class ExpectedVersions {
     for (var version : versions) {
       if (!version.content().isNone()) {
         var bytes =
-            s3.getObjectAsBytes(request -> request.bucket(BUCKET).key(version.key()).versionId(version.id()));
-        assertThat(version.content().matches(bytes.asByteArray())).as("content of %s", version).isTrue();
+            s3.getObjectAsBytes(
+                request -> request.bucket(BUCKET).key(version.key()).versionId(version.id()));
+        assertThat(version.content().matches(bytes.asByteArray()))
+            .as("content of %s", version)
+            .isTrue();
       }
     }
     assertThat(s3.listMultipartUploads(request -> request.bucket(BUCKET)).uploads())

@@ -1,16 +1,14 @@
 package io.kintsugi.node;
 
-import java.util.Map;
-import java.util.HashMap;
-import io.kintsugi.cli.CliResult;
-import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.extract.Extractor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.catalog.BucketUsageAudit;
+import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliResult;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.extract.Extractor;
 import io.kintsugi.node.ExpectedObjects.Content;
 import io.kintsugi.sql.TestPostgres;
 import java.io.IOException;
@@ -20,7 +18,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
@@ -159,7 +159,8 @@ final class OperationsModel implements AutoCloseable {
     }
   }
 
-  /// Puts, overwrites and deletes a few objects and versions, and changes a credential. Every request must succeed.
+  /// Puts, overwrites and deletes a few objects and versions, and changes a credential. Every
+  /// request must succeed.
   void writeObjects() {
     try (var store = new NodeS3Client(node.s3Url())) {
       for (int i = 0; i < 5; i++) {
@@ -331,12 +332,14 @@ final class OperationsModel implements AutoCloseable {
 
   /// Damages a file of the stopped database. The node must notice that and rebuild by itself.
   private void damageDatabase() throws Exception {
-    var relation = pick(List.of("version", "location", "bucket", "access.credential", "version_pkey"));
+    var relation =
+        pick(List.of("version", "location", "bucket", "access.credential", "version_pkey"));
     var table = database.query("SELECT pg_relation_filepath('" + relation + "')").getFirst();
     // After a crash, PostgreSQL would repair recently written pages from its log.
     node.terminate();
     boolean controlFile = random.nextInt(4) == 0;
-    var path = node.data().resolve("postgres/data").resolve(controlFile ? "global/pg_control" : table);
+    var path =
+        node.data().resolve("postgres/data").resolve(controlFile ? "global/pg_control" : table);
     boolean truncate = random.nextBoolean();
     logDetail((truncate ? "truncate " : "corrupt ") + (controlFile ? "pg_control" : relation));
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
@@ -485,19 +488,26 @@ final class OperationsModel implements AutoCloseable {
     }
     for (var version : versions.versions()) {
       boolean latest = versions.latestIds().containsValue(version.id());
-      expected.put("%s/%s %s %s".formatted(ExpectedVersions.BUCKET, version.key(), version.id(), latest), version.content());
+      expected.put(
+          "%s/%s %s %s".formatted(ExpectedVersions.BUCKET, version.key(), version.id(), latest),
+          version.content());
     }
     for (var line : Files.readAllLines(Extractor.manifestPath(target))) {
       var entry = AdminApiClient.readTree(line);
-      var name = "%s/%s %s %s".formatted(entry.path("bucket").asText(), entry.path("key").asText(), entry.path("version").asText(), entry.path("current"));
+      var name =
+          "%s/%s %s %s"
+              .formatted(
+                  entry.path("bucket").asText(),
+                  entry.path("key").asText(),
+                  entry.path("version").asText(),
+                  entry.path("current"));
       assertThat(expected).containsKey(name);
       var content = expected.remove(name);
-      assertThat(
-              entry.hasNonNull("path")
-                  ? content.matches(Files.readAllBytes(target.resolve(entry.path("path").asText())))
-                  : content.isNone())
-          .as("content of " + name)
-          .isTrue();
+      boolean equal =
+          entry.hasNonNull("path")
+              ? content.matches(Files.readAllBytes(target.resolve(entry.path("path").asText())))
+              : content.isNone();
+      assertThat(equal).as("content of " + name).isTrue();
     }
     assertThat(expected).as("versions that were not extracted").isEmpty();
   }

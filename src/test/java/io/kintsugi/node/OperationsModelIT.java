@@ -55,8 +55,8 @@ class OperationsModelIT {
     }
   }
 
-  /// Includes every operation at least once. The data directory is lost last, so that the effects of
-  /// all other operations must be recoverable.
+  /// Includes every operation at least once. The data directory is lost last, so that the effects
+  /// of all other operations must be recoverable.
   private static List<Operation> plan(Random random, int extraOperations) {
     var all = List.of(Operation.values());
     var operations = new ArrayList<>(all);

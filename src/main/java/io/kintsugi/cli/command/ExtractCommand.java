@@ -75,7 +75,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
   private boolean versions;
 
   @Option(
-      names = "--cluster-key-file",
+      names = "--key-file",
       paramLabel = "FILE",
       description = "The store's cluster.key (KINTSUGI_CLUSTER_KEY_FILE, KINTSUGI_CLUSTER_KEY).")
   private @Nullable Path clusterKeyFile;
@@ -171,7 +171,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     if (!hasKey) {
       err()
           .println(
-              "The objects are not authenticated: without the cluster key, only checksums are verified. Use --cluster-key-file to detect forgeries.");
+              "The objects are not authenticated: without the cluster key, only checksums are verified. Use --key-file to detect forgeries.");
     } else if (summary.unauthenticated() > 0) {
       err()
           .println(
