@@ -21,6 +21,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
@@ -502,7 +503,7 @@ final class OperationsModel implements AutoCloseable {
                   entry.path("version").asText(),
                   entry.path("current"));
       assertThat(expected).containsKey(name);
-      var content = expected.remove(name);
+      var content = Objects.requireNonNull(expected.remove(name));
       boolean equal =
           entry.hasNonNull("path")
               ? content.matches(Files.readAllBytes(target.resolve(entry.path("path").asText())))
