@@ -1,5 +1,7 @@
 package io.kintsugi;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
@@ -7,6 +9,7 @@ import io.kintsugi.contract.DatabaseContract.CompletedRepair;
 import io.kintsugi.contract.DatabaseContract.RepairCause;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
@@ -45,7 +48,10 @@ final class DatabaseReplacer {
   /// A repair whose rebuild has not finished.
   ///
   /// @param directory the new path of the old database, or null if there was none
-  record PendingRepair(RepairCause cause, @Nullable String directory, boolean acceptGap) {}
+  /// @param moveDue whether the old database may still be in place. The absence of `directory` does
+  ///   not show that, because the operator may have removed it.
+  record PendingRepair(
+      RepairCause cause, @Nullable String directory, boolean acceptGap, boolean moveDue) {}
 
   record State(@Nullable PendingRepair pending, List<CompletedRepair> completed) {}
 
@@ -65,11 +71,8 @@ final class DatabaseReplacer {
       load();
       var archiver = archiver();
       var pending = state.pending();
-      if (pending != null
-          && pending.directory() != null
-          && Files.notExists(Path.of(pending.directory()))
-          && archiver.chooseTarget(Instant.now()) != null) {
-        archiver.moveTo(Path.of(pending.directory()));
+      if (pending != null && pending.moveDue()) {
+        completeMove(pending);
       } else if (archiver.hasVanished() && !isJournaled() && config.shardOrigins().isEmpty()) {
         throw new StartupException(
             "The database in "
@@ -168,16 +171,30 @@ final class DatabaseReplacer {
 
   /// The server must be stopped, or is stopped by force.
   void setAside(RepairCause cause, boolean acceptGap) throws IOException {
-    var archiver = archiver();
-    var target = archiver.chooseTarget(Instant.now());
-    begin(
+    var target = archiver().chooseTarget(Instant.now());
+    var repair =
         new PendingRepair(
             target == null ? RepairCause.MISSING : cause,
             target == null ? null : target.toString(),
-            acceptGap));
-    if (target != null) {
+            acceptGap,
+            /* moveDue= */ target != null);
+    begin(repair);
+    CrashPoint.REPAIR_RECORDED.hit();
+    if (repair.moveDue()) {
+      completeMove(repair);
+    }
+  }
+
+  private void completeMove(PendingRepair repair) throws IOException {
+    var archiver = archiver();
+    var target = Path.of(requireNonNull(repair.directory()));
+    if (Files.notExists(target) && archiver.chooseTarget(Instant.now()) != null) {
       archiver.moveTo(target);
     }
+    CrashPoint.REPAIR_MOVED.hit();
+    begin(
+        new PendingRepair(
+            repair.cause(), repair.directory(), repair.acceptGap(), /* moveDue= */ false));
   }
 
   void begin(PendingRepair repair) throws IOException {
@@ -188,6 +205,7 @@ final class DatabaseReplacer {
   void recordInService() throws IOException {
     var pending = state.pending();
     if (pending != null) {
+      CrashPoint.REPAIR_REBUILT.hit();
       var completed = new CompletedRepair(pending.cause(), pending.directory(), Instant.now());
       var earlier = state.completed().stream().limit(MAX_COMPLETED - 1);
       save(new State(null, Stream.concat(Stream.of(completed), earlier).toList()));

@@ -194,7 +194,7 @@ final class DatabaseSupervisor {
         if (journal.state() == FenceCode.LOST
             && replacer.isJournaled()
             && replacer.state().pending() == null) {
-          replacer.begin(new PendingRepair(RepairCause.MISSING, null, false));
+          replacer.begin(new PendingRepair(RepairCause.MISSING, null, false, false));
         }
         var pending = replacer.state().pending();
         return pending != null

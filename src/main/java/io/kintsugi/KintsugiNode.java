@@ -18,6 +18,7 @@ import io.kintsugi.contract.ConfigContract;
 import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.GetJournal;
+import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.NodeStopping;
 import io.kintsugi.contract.access.AccessContract;
@@ -77,6 +78,7 @@ import org.slf4j.LoggerFactory;
 public final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
   private static final Duration SLOW_START_WARNING_INTERVAL = Duration.ofSeconds(90);
+  private static final Duration JOURNAL_FLUSH_TIMEOUT = Duration.ofSeconds(2);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(8);
 
   private static final List<String> CLUSTER_VERTICLES =
@@ -771,11 +773,26 @@ public final class KintsugiNode {
       if (deployment.name().equals("catalog")) {
         membership.deregister();
       }
+      if (deployment.name().equals("journal") && !offline) {
+        flushJournal();
+      }
       try {
         vertx.undeploy(deployment.id()).await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException | RuntimeException e) {
         LOG.warn("Verticle did not stop cleanly verticle={}", deployment.name(), e);
       }
+    }
+  }
+
+  /// Journals what the other verticles have committed while stopping. Otherwise this database would
+  /// be a fork of one that is later rebuilt from the journal.
+  private void flushJournal() {
+    try {
+      bus()
+          .request(JournalContract.SYNC, new SyncJournal())
+          .await(JOURNAL_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.debug("The last changes are left to the next start", e);
     }
   }
 

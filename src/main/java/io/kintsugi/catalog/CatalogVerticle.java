@@ -254,7 +254,7 @@ public final class CatalogVerticle extends VerticleBase {
     var dispatcher = new CatalogDispatcher(env, fence, changeLog);
     var origins = new OriginRepository(db, env, fence);
     CatalogBucketHandlers.register(dispatcher, databases, config);
-    CatalogObjectHandlers.register(dispatcher, databases, config);
+    CatalogObjectHandlers.register(dispatcher, databases, integrity, config);
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
     CatalogHealHandlers.register(dispatcher, databases);

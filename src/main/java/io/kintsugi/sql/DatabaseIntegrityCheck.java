@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 public final class DatabaseIntegrityCheck {
   /// How much a check examines.
   public enum Depth {
+    /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
+    KEYS,
     /// Reads all pages, and examines the structure of small or suspicious tables.
     PAGES,
     /// Also examines every row and index entry.
@@ -29,6 +31,9 @@ public final class DatabaseIntegrityCheck {
 
   private static final String TABLES =
       "SELECT oid FROM pg_class WHERE relkind IN ('r', 't') AND relpersistence <> 't'";
+
+  private static final String KEY_TABLES =
+      TABLES + " AND oid IN (to_regclass('bucket'), to_regclass('object'))";
 
   private DatabaseIntegrityCheck() {}
 
@@ -40,7 +45,7 @@ public final class DatabaseIntegrityCheck {
       PgConnectionConfig address, Depth depth, boolean throttled) throws SQLException {
     try (var connection = address.connect();
         var check = connection.prepareStatement("SELECT pg_temp.check_table(?::oid, ?)")) {
-      for (long table : prepare(connection)) {
+      for (long table : prepare(connection, depth)) {
         long startNanos = System.nanoTime();
         check.setLong(1, table);
         check.setBoolean(2, depth == Depth.COMPLETE);
@@ -60,12 +65,12 @@ public final class DatabaseIntegrityCheck {
   }
 
   /// Creates the functions and returns the ids of the tables.
-  private static List<Long> prepare(Connection connection) throws SQLException {
+  private static List<Long> prepare(Connection connection, Depth depth) throws SQLException {
     try (var script = DatabaseIntegrityCheck.class.getResourceAsStream("/db/integrity-check.sql");
         var statement = connection.createStatement()) {
       statement.execute(new String(requireNonNull(script).readAllBytes(), UTF_8));
       var tables = new ArrayList<Long>();
-      try (var rows = statement.executeQuery(TABLES)) {
+      try (var rows = statement.executeQuery(depth == Depth.KEYS ? KEY_TABLES : TABLES)) {
         while (rows.next()) {
           tables.add(rows.getLong(1));
         }

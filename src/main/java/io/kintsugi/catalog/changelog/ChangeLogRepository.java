@@ -104,6 +104,7 @@ public final class ChangeLogRepository {
 
   private Future<Void> appendPendingRows() {
     fence.requireUnfenced();
+    CrashPoint.ROWS_QUEUED.hit();
     return JournaledTables.appendPending(db);
   }
 

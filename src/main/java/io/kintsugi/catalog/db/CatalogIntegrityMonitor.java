@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogIntegrityMonitor {
   private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
 
+  private static final Duration MIN_KEY_CHECK_PAUSE = Duration.ofSeconds(10);
+
   /// The pause as a multiple of the last check's duration.
   private static final int PAUSE_FACTOR = 100;
 
@@ -41,6 +43,8 @@ public final class CatalogIntegrityMonitor {
   private Duration lastDuration = Duration.ZERO;
   private long lastPassedNanos;
   private long nextCompleteNanos;
+  private long nextKeyCheckNanos;
+  private boolean checkingKeys;
 
   /// @param embedded null for an external database, whose files are its operator's to check
   public CatalogIntegrityMonitor(
@@ -49,6 +53,7 @@ public final class CatalogIntegrityMonitor {
     this.env = env;
     this.embedded = embedded;
     nextCompleteNanos = env.nanos() + Duration.ofHours(1).toNanos();
+    nextKeyCheckNanos = env.nanos();
   }
 
   public void start() {
@@ -65,6 +70,25 @@ public final class CatalogIntegrityMonitor {
       nextCompleteNanos = env.nanos() + COMPLETE_INTERVAL.toNanos();
     }
     return checks.submit(() -> check(complete ? Depth.COMPLETE : Depth.PAGES, true));
+  }
+
+  /// Starts a check of the keys if a lookup has found nothing, unless there was one recently.
+  /// PostgreSQL reports no error for an index entry that points into a page of zeros.
+  public void onLookupFailed(Throwable cause) {
+    long startNanos = env.nanos();
+    if (checkingKeys
+        || startNanos - nextKeyCheckNanos < 0
+        || KintsugiException.from(cause).code() != FailureCode.NOT_FOUND) {
+      return;
+    }
+    checkingKeys = true;
+    check(Depth.KEYS, false)
+        .onComplete(_ -> {
+          long endNanos = env.nanos();
+          checkingKeys = false;
+          nextKeyCheckNanos =
+              endNanos + MIN_KEY_CHECK_PAUSE.toNanos() + (endNanos - startNanos) * PAUSE_FACTOR;
+        });
   }
 
   /// Fails with UNAVAILABLE unless a check that starts now finds the database intact.
@@ -115,7 +139,9 @@ public final class CatalogIntegrityMonitor {
         });
     return Future.fromCompletionStage(result, context)
         .onSuccess(_ -> {
-          lastPassedNanos = env.nanos();
+          if (depth != Depth.KEYS) {
+            lastPassedNanos = env.nanos();
+          }
           if (depth == Depth.PAGES) {
             lastDuration = Duration.ofNanos(lastPassedNanos - startNanos);
           }

@@ -5,6 +5,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.catalog.db.CatalogDatabases;
+import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -19,9 +20,12 @@ public final class CatalogObjectHandlers {
   private CatalogObjectHandlers() {}
 
   public static void register(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      JsonObject config) {
     registerWrites(dispatcher, databases, config);
-    registerObjects(dispatcher, databases, RetentionCap.of(config));
+    registerObjects(dispatcher, databases, integrity, RetentionCap.of(config));
     registerUploads(dispatcher, databases, RetentionCap.of(config));
   }
 
@@ -50,10 +54,19 @@ public final class CatalogObjectHandlers {
   }
 
   private static void registerObjects(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      RetentionCap retentionCap) {
     var objects = new ObjectRepository(databases.lookups());
-    dispatcher.handle(CatalogContract.FIND_OBJECT, CHECK_FENCE, objects::find);
-    dispatcher.handle(CatalogContract.HEAD_OBJECT, CHECK_FENCE, objects::head);
+    dispatcher.handle(
+        CatalogContract.FIND_OBJECT,
+        CHECK_FENCE,
+        request -> objects.find(request).onFailure(integrity::onLookupFailed));
+    dispatcher.handle(
+        CatalogContract.HEAD_OBJECT,
+        CHECK_FENCE,
+        request -> objects.head(request).onFailure(integrity::onLookupFailed));
     dispatcher.handle(
         CatalogContract.DELETE_OBJECTS,
         JOURNAL_SYNC,

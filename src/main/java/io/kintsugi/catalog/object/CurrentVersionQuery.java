@@ -17,12 +17,16 @@ import org.jspecify.annotations.Nullable;
 final class CurrentVersionQuery {
   /// `OFFSET 0` forces one index lookup per row, whatever the statistics were when the plan was
   /// cached. Locations are aggregated, so that the version's columns are sent only once.
+  ///
+  /// The last column repeats the index conditions. Once a zeroed page has been filled again, the
+  /// old index entries lead to other objects' rows, and PostgreSQL does not notice.
   private static final String SQL =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + ", "
           + SegmentRowMapper.SEGMENT_COLUMNS
-          + ", l.*, o.current_id IS NOT NULL AND v.version_id IS NULL AS version_lost"
+          + ", l.*, o.current_id IS NOT NULL AND (v.version_id, v.bucket_id, v.key)"
+          + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key) AS version_lost"
           + """
            FROM (SELECT * FROM bucket WHERE name = $1 OFFSET 0) b
           CROSS JOIN unnest($2::text[]) WITH ORDINALITY AS u(key, n)
@@ -52,7 +56,8 @@ final class CurrentVersionQuery {
         .compose(rows -> {
           for (var row : rows) {
             if (row.getBoolean("version_lost")) {
-              return db.reportDamage("an object refers to a version that does not exist");
+              return db.reportDamage(
+                  "an object refers to a missing version or to another object's");
             }
           }
           var byKey = new ArrayList<List<Row>>(Collections.nCopies(keys.size(), List.of()));

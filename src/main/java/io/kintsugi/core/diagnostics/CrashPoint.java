@@ -54,6 +54,8 @@ public enum CrashPoint {
   DELETE_COMMITTING,
   /// After deletions commit, before journaling and the response.
   DELETE_COMMITTED,
+  /// A write to a journaled table is committed but not in the change log.
+  ROWS_QUEUED,
   /// The journal has read new changes but not written them.
   JOURNAL_PENDING,
   /// A journal record is written to one origin but not flushed.
@@ -68,6 +70,14 @@ public enum CrashPoint {
   REBUILD_REPLAYED,
   /// A rebuild is committed; the catalog is not compared with the origins again.
   REBUILD_FINISHED,
+  /// A database repair is recorded; the old database is not set aside.
+  REPAIR_RECORDED,
+  /// The old database is set aside; there is no new one.
+  REPAIR_MOVED,
+  /// The new database is running but has no schema.
+  REPAIR_CREATED,
+  /// The rebuilt catalog is in service; the result of the repair is not recorded.
+  REPAIR_REBUILT,
   /// A heal task is claimed; nothing is read.
   HEAL_CLAIMED,
   /// Blocks are reconstructed and written, but not verified or sealed. In a pack batch, records are

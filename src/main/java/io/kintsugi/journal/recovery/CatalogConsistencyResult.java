@@ -86,7 +86,7 @@ public record CatalogConsistencyResult(
   private static String describeFork(HistoryComparison comparison) {
     return comparison.matching().isEmpty()
         ? "its changes differ from the journal: an older state was restored and then modified"
-        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild. To keep the catalog, rebuild it with --discard-journal %s"
+        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild. If the catalog is an older copy, rebuild it with --from-empty. To keep the catalog, rebuild it with --discard-journal %s"
             .formatted(
                 String.join(", ", comparison.matching()),
                 String.join(", ", comparison.diverging()),

@@ -1,5 +1,6 @@
 package io.kintsugi.sql.embedded;
 
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.DatabaseIntegrityCheck;
 import io.kintsugi.sql.DatabaseSetupException;
@@ -168,6 +169,7 @@ public final class EmbeddedPgServer {
     cluster = PgCluster.open(config, PgHome.open(config.dataDir()), USER);
     cluster.start(address.port());
     requireSafeSettings(cluster, address, home);
+    CrashPoint.REPAIR_CREATED.hit();
     log = new PgLogMonitor(home.logFile());
     damage = null;
   }
