@@ -942,8 +942,9 @@ class JournalVerticleTest {
     assertThat(rebuild(new StartRebuild(true, false, false)).toSeq()).isEqualTo(3);
     assertRebuilds(3);
     assertThat(disks.memberships.values())
+        .as("every membership file carries the encrypted credentials")
         .hasSize(DISKS)
-        .noneMatch(file ->
+        .allMatch(file ->
             new String(file.toByteArray(), StandardCharsets.UTF_8).contains("wrapped-password"));
   }
 
