@@ -21,18 +21,27 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
 
   static final List<BackupScope> ALL =
       List.of(
+          // A restore must neither lock anybody out nor undo a revocation.
           new BackupScope(
               "access",
-              new Replace("true"),
+              new Replace(),
               Map.of(
-                  "credential", new Replace("id NOT IN (SELECT id FROM access.revoked_credential)"),
-                  "revoked_credential", new AddMissing("true"),
-                  "bootstrap", new AddMissing("true"),
-                  "audit_entry", new MergeLog("time, seq"),
-                  "ended_session", new AddMissing("true"),
-                  "used_user_name", new AddMissing("true"))),
+                  "app_user",
+                  new AddMissing("true"),
+                  "credential",
+                  new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)"),
+                  "revoked_credential",
+                  new AddMissing("true"),
+                  "bootstrap",
+                  new AddMissing("true"),
+                  "audit_entry",
+                  new MergeLog("time, seq"),
+                  "ended_session",
+                  new AddMissing("true"),
+                  "used_user_name",
+                  new AddMissing("true"))),
           // Restoring the outbox would send old notifications again.
-          new BackupScope("alert", new Replace("true"), Map.of("outbox", new Omit())),
+          new BackupScope("alert", new Replace(), Map.of("outbox", new Omit())),
           // The journal covers the rest of the catalog, or scans rediscover it.
           new BackupScope(
               CATALOG,
@@ -47,8 +56,8 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
   /// The table is not backed up.
   record Omit() implements TableRule {}
 
-  /// A restore replaces all rows with the saved ones that meet an SQL condition.
-  record Replace(String condition) implements TableRule {}
+  /// A restore replaces all rows.
+  record Replace() implements TableRule {}
 
   /// A restore keeps existing rows, which may be newer, and adds those that meet an SQL condition.
   record AddMissing(String condition) implements TableRule {}

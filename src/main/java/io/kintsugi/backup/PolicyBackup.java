@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -18,6 +19,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Backs up the scan, heal, pool and retention policies and the bucket policies.
 ///
@@ -43,22 +46,28 @@ final class PolicyBackup {
         SELECT 'bucket-policy', bucket, content, 0 FROM bucket_document WHERE kind = 'policy')
       """;
 
+  /// Includes the policies that are not set, so that a restore removes later ones.
   private static final String DUMP =
       CURRENT
           + """
-          SELECT count(*), coalesce(json_agg(p), '[]') FROM (
-            SELECT c.kind, c.bucket, o.created, c.content
-              FROM current c LEFT JOIN owner o ON o.name = c.bucket) p
+          SELECT count(content), coalesce(json_agg(p), '[]') FROM (
+            SELECT kind, bucket, created, content FROM current FULL JOIN (
+              SELECT 'retention' AS kind, '' AS bucket, null::timestamptz AS created
+              UNION ALL SELECT 'retention', name, created FROM bucket WHERE name NOT LIKE '.%'
+              UNION ALL SELECT 'bucket-policy', name, created FROM owner WHERE name NOT LIKE '.%'
+            ) possible USING (kind, bucket)) p
           """;
 
   private static final String CHANGED =
       CURRENT
           + """
-          SELECT s.kind, s.bucket, s.content, coalesce(c.version, 0)
+          SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0)
             FROM json_to_recordset(?::json)
                  AS s(kind text, bucket text, created timestamptz, content text)
             LEFT JOIN current c USING (kind, bucket)
-           WHERE s.content IS DISTINCT FROM c.content
+            LEFT JOIN (SELECT 'retention' AS kind, (?::jsonb - 'version')::text AS content) unset
+                 USING (kind)
+           WHERE coalesce(s.content, unset.content) IS DISTINCT FROM coalesce(c.content, unset.content)
              AND (s.bucket = '' OR EXISTS (SELECT FROM owner o WHERE o.name = s.bucket
                     AND o.created <= s.created + interval '1 millisecond'))
            ORDER BY 1, 2
@@ -67,8 +76,9 @@ final class PolicyBackup {
   /// A policy whose saved content differs from the current one.
   ///
   /// @param bucket empty for a global policy
+  /// @param content null for a bucket policy that is to be removed
   /// @param currentVersion 0 if the policy does not exist now
-  record ChangedPolicy(String kind, String bucket, String content, long currentVersion) {
+  record ChangedPolicy(String kind, String bucket, @Nullable String content, long currentVersion) {
     String name() {
       return bucket.isEmpty() ? kind : kind + "/" + bucket;
     }
@@ -91,6 +101,7 @@ final class PolicyBackup {
       throws SQLException {
     try (var statement = connection.prepareStatement(CHANGED)) {
       statement.setString(1, dump.tables().getFirst().json());
+      statement.setString(2, StoredPolicyCodec.encode(RetentionPolicy.DEFAULT));
       var changed = new ArrayList<ChangedPolicy>();
       try (var rows = statement.executeQuery()) {
         while (rows.next()) {
@@ -114,7 +125,7 @@ final class PolicyBackup {
               CatalogAttributeContract.SET_BUCKET_DOCUMENT,
               new SetBucketDocument(policy.bucket(), BucketDocumentKind.POLICY, policy.content()));
     }
-    var json = new JsonObject(policy.content());
+    var json = new JsonObject(Objects.requireNonNull(policy.content()));
     if (!policy.kind().equals("pool")) {
       json.put("version", policy.currentVersion() + 1);
     }

@@ -96,8 +96,7 @@ final class SchemaTables {
           switch (scope.ruleFor(table.name())) {
             case AddMissing missing -> addMissing(table, missing);
             case MergeLog log -> merge(table, log);
-            case Replace _, Omit _ ->
-                Long.parseLong(strings("SELECT count(*) FROM " + qualify(table.name())).getFirst());
+            case Replace _, Omit _ -> table.rows();
           };
       written.add(new TableRows(dump.feature() + "." + table.name(), rows));
     }
@@ -110,8 +109,8 @@ final class SchemaTables {
     var rows = new ArrayList<String>();
     for (var table : tables) {
       deletes.add("DELETE FROM " + qualify(table.name()));
-      if (table.rows() > 0 && scope.ruleFor(table.name()) instanceof Replace(var condition)) {
-        inserts.add(insertStatement(table, columns(table)) + " WHERE " + condition);
+      if (table.rows() > 0) {
+        inserts.add(insertStatement(table, columns(table)));
         rows.add(table.json());
       }
     }

@@ -28,7 +28,7 @@ final class JoinPolicy {
       return null;
     }
     var wayOut =
-        ", but the database holds store %s. Check KINTSUGI_POSTGRES. If that store was founded by mistake, stop all nodes, replace the database with an empty one, empty the disks of that store, start the nodes and run 'kintsugi rebuild-catalog'."
+        ", but the database holds store %s. Check KINTSUGI_POSTGRES. If that store was founded by mistake, stop all nodes, replace the database with an empty one, empty the disks and data directories of that store, which destroys its objects, start the nodes and run 'kintsugi rebuild-catalog'."
             .formatted(databaseStore);
     if (clustered && !diskStores.isEmpty()) {
       return "its disks (%s) belong to store %s%s"

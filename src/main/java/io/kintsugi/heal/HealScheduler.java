@@ -183,7 +183,7 @@ final class HealScheduler {
         .onFailure(cause -> {
           var error = KintsugiException.from(cause).text();
           lastError = "cannot open a write session: " + error;
-          LOG.info("Failed to open write session, retrying error={}", error);
+          LOG.debug("Failed to open write session, retrying error={}", error);
           env.after(RETRY_DELAY, this::openSession);
         });
   }
@@ -297,7 +297,7 @@ final class HealScheduler {
     env.bus()
         .request(CatalogHealContract.REMAP_PRIORITIES, request)
         .onFailure(cause -> {
-          LOG.info(
+          LOG.debug(
               "Failed to remap heal priorities, retrying error={}",
               KintsugiException.from(cause).text());
           env.after(

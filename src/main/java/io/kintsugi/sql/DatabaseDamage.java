@@ -1,5 +1,7 @@
 package io.kintsugi.sql;
 
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.pgclient.PgException;
 import java.util.Objects;
 import java.util.Set;
@@ -17,7 +19,20 @@ public final class DatabaseDamage {
   /// The server's source files that access relations and the status of transactions.
   private static final Set<String> STORAGE_SOURCES = Set.of("md.c", "slru.c");
 
+  private static final String UNDEFINED_TABLE = "42P01";
+
   private DatabaseDamage() {}
+
+  /// Explains a failure that was caused by a missing table, and returns null for any other. The
+  /// node does not create the tables again while it runs, because a dump may be being restored.
+  public static @Nullable KintsugiException explainMissingTable(Throwable failure) {
+    return failure instanceof PgException pg && UNDEFINED_TABLE.equals(pg.getSqlState())
+        ? KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "The database has lost its tables. Unless it is being restored, restart all nodes and run 'kintsugi rebuild-catalog'.")
+            .withCause(failure)
+        : null;
+  }
 
   /// Returns the server's message if the failure or one of its causes reports damage, or null.
   public static @Nullable String describe(Throwable failure) {

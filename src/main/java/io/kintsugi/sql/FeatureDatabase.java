@@ -94,6 +94,10 @@ public final class FeatureDatabase {
   }
 
   private <T> Future<T> translateFailure(Throwable cause) {
+    var missingTable = DatabaseDamage.explainMissingTable(cause);
+    if (missingTable != null) {
+      return Future.failedFuture(missingTable);
+    }
     var damage = DatabaseDamage.describe(cause);
     if (damage != null) {
       bus.publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));

@@ -88,7 +88,7 @@ class BackupVerticleIT {
   }
 
   @Test
-  void restoreReplacesFeatureTablesAndDryRunDoesNot() throws Exception {
+  void restoreAddsMissingUsersAndDryRunDoesNot() throws Exception {
     var credentials = "SELECT json_agg(c) FROM access.credential c";
     var original = sql(credentials);
     var backup = backup();
@@ -102,7 +102,7 @@ class BackupVerticleIT {
     assertThat(sql(USERS)).isEqualTo("later");
 
     assertThat(restore(backup)).isEqualTo(dryRun);
-    assertThat(sql(USERS)).isEqualTo("admin zoë");
+    assertThat(sql(USERS)).isEqualTo("admin later zoë");
     assertThat(sql(credentials)).isEqualTo(original);
   }
 
@@ -118,7 +118,7 @@ class BackupVerticleIT {
     var backup = backup();
     sql(
         """
-        TRUNCATE access.used_user_name, access.audit_entry;
+        TRUNCATE access.used_user_name, access.audit_entry, access.app_user CASCADE;
         INSERT INTO access.app_user VALUES ('later', '{}');
         INSERT INTO access.ended_session VALUES ('s1', now())
         """);

@@ -56,6 +56,7 @@ class BackupIT {
       assertThat(runAs(token, "restore " + backup).err()).contains("FORBIDDEN");
 
       cli("tokens remove " + revoked.path("id").asText());
+      var later = cli("tokens add --user viewer").path("token").asText();
       undoSettings(node);
       node.terminate();
       Files.move(data.resolve("analytics"), scratch.resolve("lost"));
@@ -64,12 +65,14 @@ class BackupIT {
       awaitAnalytics(node);
       requireRefusalOfDamagedFiles(backup);
       assertThat(cli("restore --dry-run " + backup).path("changed_policies").toString())
-          .isEqualTo("[\"bucket-policy/photos\",\"retention/photos\",\"scan\"]");
+          .isEqualTo(
+              "[\"bucket-policy/photos\",\"bucket-policy/private\",\"retention/photos\",\"retention/private\",\"scan\"]");
       assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt()).isEqualTo(5);
 
       assertThat(run("restore " + backup).out()).contains("Changed policy retention/photos");
 
       assertThat(runAs(token, "status").code()).isZero();
+      assertThat(runAs(later, "status").code()).isZero();
       assertThat(runAs(revoked.path("token").asText(), "status").err()).contains("AUTH_ERROR");
       assertThat(run("status").out()).doesNotContain("Reminder");
       assertThat(aggregate(node)).isEqualTo(metrics).contains("30");
@@ -77,6 +80,7 @@ class BackupIT {
           .isEqualTo(9);
       assertThat(cli("audit").toString()).containsSubsequence("restoreBackup", "createBackup");
       assertThat(cli("retention show --bucket photos").path("rules")).hasSize(1);
+      assertThat(cli("retention show --bucket private").path("rules")).isEmpty();
       assertThat(cli("retention show --bucket reused").path("rules")).isEmpty();
       try (var store = new NodeS3Client(node.s3Url())) {
         await()
@@ -98,6 +102,8 @@ class BackupIT {
     assertThat(run("cluster-key confirm " + copy).err()).contains("not this store's cluster key");
     Files.writeString(copy, "0".repeat(63));
     assertThat(run("cluster-key confirm " + copy).err()).contains("is not a cluster key");
+    assertThat(run("cluster-key confirm " + data.resolve("cluster.key")).err())
+        .contains("not a copy");
     assertThat(cli("cluster-key").path("copy_confirmed").asBoolean()).isFalse();
     Files.writeString(copy, Files.readString(data.resolve("cluster.key")));
     cli("cluster-key confirm " + copy);
@@ -106,6 +112,7 @@ class BackupIT {
 
   private void populate(RunningNode node) throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
+      store.createBucket("private");
       for (var bucket : List.of("photos", "reused")) {
         store.createBucket(bucket);
         store.client().putBucketPolicy(put -> put.bucket(bucket).policy(publicReadPolicy(bucket)));
@@ -144,7 +151,11 @@ class BackupIT {
       store.client().deleteBucketPolicy(delete -> delete.bucket("photos"));
       store.client().deleteBucket(delete -> delete.bucket("reused"));
       store.createBucket("reused");
+      store
+          .client()
+          .putBucketPolicy(put -> put.bucket("private").policy(publicReadPolicy("private")));
     }
+    cli("retention add oops --bucket private --prefix a --set expire_after=1d");
     cli("retention remove old --bucket photos");
     cli("policy scan --set concurrent_scanners=5");
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":7}");

@@ -1,6 +1,7 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.driver.FaultyTcpProxy;
@@ -79,6 +80,12 @@ class StopWhileStartingIT {
         awaitDatabaseWarning(node);
         link.setMode(FaultMode.NONE);
         node.awaitReady();
+
+        new NodeDatabase(data).execute("DROP SCHEMA public, access CASCADE");
+        for (var path : List.of("/api/v1/buckets", "/api/v1/users")) {
+          assertThatThrownBy(() -> node.rest().get(path))
+              .hasMessageContainingAll("lost its tables", "503");
+        }
       }
     } finally {
       vertx.close().await();

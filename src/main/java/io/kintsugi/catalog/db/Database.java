@@ -155,6 +155,11 @@ public final class Database {
     if (damage != null) {
       return reportDamage(damage);
     }
+    var missingTable = DatabaseDamage.explainMissingTable(cause);
+    if (missingTable != null) {
+      LOG.error("{} cause=\"{}\"", missingTable.text(), cause.getMessage());
+      return Future.failedFuture(missingTable);
+    }
     var kind = SqlErrorKind.classify(cause);
     var failure = SqlErrorKind.toException(cause, retryState.commitInDoubt);
     if (kind == SqlErrorKind.INTERNAL) {

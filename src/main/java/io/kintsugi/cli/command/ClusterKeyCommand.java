@@ -48,6 +48,7 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
     var body = AdminApiClient.object();
     if (copy != null) {
       body.put("key_id", readKeyId(copy));
+      requireOtherFile(copy, Path.of(api().get(PATH).path("file").asText()));
     }
     return printMessage(
         api().post(PATH + "/confirm", body),
@@ -62,6 +63,16 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
 
   private static String locate(JsonNode key) {
     return "(%s on %s)".formatted(key.path("file").asText(), key.path("node").asText());
+  }
+
+  private static void requireOtherFile(Path copy, Path original) {
+    try {
+      if (Files.exists(original) && Files.isSameFile(copy, original)) {
+        throw new CliException("USAGE", copy + " is the node's own key file, not a copy of it");
+      }
+    } catch (IOException e) {
+      throw CliException.fileError("USAGE", "read", copy, e);
+    }
   }
 
   private static String readKeyId(Path copy) {

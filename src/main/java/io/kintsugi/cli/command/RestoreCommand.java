@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = {
       "Restores a backup.",
-      "Users, keys, policies and alerts return to their saved state. Revoked keys stay revoked."
+      "Policies and alerts return to their saved state. No credential is removed or revived."
     })
 public final class RestoreCommand extends Subcommand implements Callable<Integer> {
   @Parameters(paramLabel = "FILE")

@@ -74,7 +74,7 @@ public final class HealRetryTrigger {
           }
         })
         .onFailure(cause -> {
-          LOG.info(
+          LOG.debug(
               "Failed to reset heal backoff, retrying error={}",
               KintsugiException.from(cause).text());
           env.after(RETRY_DELAY, () -> resetBackoff(round));

@@ -285,8 +285,10 @@ public final class CatalogRebuilder {
           FailureCode.CONFLICT,
           "Cannot rebuild: the journal is incomplete, because "
               + risk
-              + ". Mount the missing origins and add them to the command or the configuration"
-              + " file. If they are lost, use --accept-gap.",
+              + (env.bus().isClustered()
+                  ? ". Start the nodes that have these origins."
+                  : ". Mount the missing origins and add them to the command or the configuration file.")
+              + " If they are lost, use --accept-gap.",
           FailureReason.JOURNAL_GAP);
     }
     acceptedRisks.add(risk);
