@@ -2,6 +2,7 @@ package io.kintsugi.catalog;
 
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CLASSIFY_ORPHANS;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
@@ -12,6 +13,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
@@ -70,6 +72,15 @@ class CatalogDamageIT {
       catalog.put(catalog.openSession(), "files", "other");
 
       assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
+    }
+  }
+
+  @Test
+  void headNeverDescribesTheObjectThatReusedThePage() throws Exception {
+    try (var catalog = startWithZeroed("object")) {
+      catalog.put(catalog.openSession(), "files", "other");
+
+      assertDamaged(catalog.expectFailure(HEAD_OBJECT, new HeadObject("files", "key", null)));
     }
   }
 

@@ -128,7 +128,12 @@ public final class ObjectRepository {
   }
 
   private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
-    return findVersion(db::query, bucket, key, versionId);
+    // See CurrentVersionQuery for how a lookup can return another key.
+    return findVersion(db::query, bucket, key, versionId)
+        .compose(row ->
+            key.equals(row.getString("key"))
+                ? Future.succeededFuture(row)
+                : db.reportDamage("an object refers to another object's version"));
   }
 
   /// Fails with NOT_FOUND unless the version exists and is not a delete marker.
