@@ -118,6 +118,9 @@ components:
           type: array
           description: Unjournaled object versions that were not restored, with reasons
           items: {type: string}
+        loss_accepted:
+          type: boolean
+          description: Whether missing or discarded changes, such as revocations, may be left out
         counts:
           type: object
           description: Counts of the catalog's contents after the rebuild
@@ -127,7 +130,7 @@ components:
         error: {type: [string, "null"], description: Why the rebuild failed}
       required:
         [dry_run, phase, phase_completed, phase_total, from_seq, to_seq, seq, snapshot_seq, sources,
-         gaps, refused, uncertain, not_imported, counts, started, ended, error]
+         gaps, refused, uncertain, not_imported, loss_accepted, counts, started, ended, error]
       additionalProperties: false
 
     RebuildRequest:

@@ -7,6 +7,7 @@ import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.DatabaseContract.CompletedRepair;
 import io.kintsugi.contract.DatabaseContract.RepairCause;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -134,6 +135,14 @@ final class DatabaseReplacer {
 
   boolean isJournaled() {
     return Files.exists(file);
+  }
+
+  /// Returns the states in which [DatabaseSupervisor] rebuilds the catalog without being asked.
+  List<FenceCode> repairedStates() {
+    if (state().pending() != null) {
+      return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING);
+    }
+    return isJournaled() ? List.of(FenceCode.LOST, FenceCode.BEHIND) : List.of();
   }
 
   /// Earlier versions did not record that they had a journal, but their local origins show it.

@@ -105,6 +105,7 @@ public final class KintsugiNode {
   private final Vertx vertx;
   private boolean journalEnabled;
   private boolean offline;
+  private @Nullable DatabaseReplacer databaseReplacer;
   private volatile @Nullable DatabaseSupervisor supervisor;
   private volatile @Nullable TlsCertificate presentedCertificate;
   private final Deque<Deployment> deployments = new ConcurrentLinkedDeque<>();
@@ -216,6 +217,7 @@ public final class KintsugiNode {
         node.deployAll(deploymentConfig.restrictTo(OFFLINE_VERTICLES), keyCheck, cancelled);
         return node;
       }
+      node.databaseReplacer = replacer;
       node.enableTls();
       node.deployAll(deploymentConfig, keyCheck, cancelled);
       if (replacer != null && postgres != null) {
@@ -611,6 +613,7 @@ public final class KintsugiNode {
       case "journal" ->
           json.put("keyFile", keyFile(config).toString())
               .put("repairsDatabase", postgres != null && config.cluster() == null && !offline)
+              .put("repairedStates", repairedStateNames())
               .put("keyExisted", storeGuard.keyExisted())
               .put("foundingDoubt", storeGuard.findFoundingDoubt());
       case "object", "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
@@ -784,12 +787,18 @@ public final class KintsugiNode {
     }
   }
 
+  private List<String> repairedStateNames() {
+    return databaseReplacer == null
+        ? List.of()
+        : databaseReplacer.repairedStates().stream().map(Enum::name).toList();
+  }
+
   /// Journals what the other verticles have committed while stopping. Otherwise this database would
   /// be a fork of one that is later rebuilt from the journal.
   private void flushJournal() {
     try {
       bus()
-          .request(JournalContract.SYNC, new SyncJournal())
+          .request(JournalContract.SYNC, SyncJournal.WITNESSED)
           .await(JOURNAL_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException | RuntimeException e) {
       LOG.debug("The last changes are left to the next start", e);

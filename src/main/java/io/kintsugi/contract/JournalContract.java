@@ -96,7 +96,15 @@ public final class JournalContract {
   ///
   /// @param oneNodeSuffices accept copies that are all on one node of a large cluster. Only for
   ///   removals, with which an operator returns the last node to service
-  public record SyncJournal(boolean oneNodeSuffices) {
+  /// @param witnessed also record the sequence number in every origin's membership file, so that
+  ///   any one origin reveals a database that lacks these changes. Slow origins are not waited for
+  public record SyncJournal(boolean oneNodeSuffices, boolean witnessed) {
+    public static final SyncJournal WITNESSED = new SyncJournal(false, true);
+
+    public SyncJournal(boolean oneNodeSuffices) {
+      this(oneNodeSuffices, false);
+    }
+
     public SyncJournal() {
       this(false);
     }
@@ -173,6 +181,8 @@ public final class JournalContract {
   /// @param refused rejected files and records, with reasons
   /// @param uncertain complete but unjournaled object versions that were adopted
   /// @param notAdopted unjournaled versions that were skipped, with reasons
+  /// @param lossAccepted whether the rebuild skips changes that are missing, may be missing or are
+  ///   in discarded journals
   /// @param counts row counts of the rebuilt catalog (projected in a dry run)
   /// @param error the failure message, or null
   public record RebuildView(
@@ -188,6 +198,7 @@ public final class JournalContract {
       List<String> refused,
       List<String> uncertain,
       List<String> notAdopted,
+      boolean lossAccepted,
       Map<String, Long> counts,
       Instant started,
       @Nullable Instant ended,

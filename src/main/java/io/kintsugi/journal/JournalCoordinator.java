@@ -80,6 +80,9 @@ final class JournalCoordinator {
   /// How long a rebuild request waits for the comparison that follows a rollback.
   private static final Duration RECHECK_WAIT = Duration.ofSeconds(3);
 
+  /// How long a sync waits for the membership files. Slower origins receive theirs afterwards.
+  private static final Duration WITNESS_WAIT = Duration.ofSeconds(2);
+
   /// Lets other nodes learn of a fence, and transactions in progress end.
   private static final Duration FENCE_SETTLE_TIME = Duration.ofSeconds(1);
 
@@ -121,6 +124,9 @@ final class JournalCoordinator {
   /// What the node's repair of its embedded database is waiting for.
   private @Nullable String repairObstacle;
 
+  /// The states that the node ends by itself. It does not while another node writes to its origins.
+  private List<FenceCode> repairedStates = List.of();
+
   private boolean embeddedDatabase;
   private boolean verdictReached;
   private boolean originsChanged;
@@ -131,6 +137,7 @@ final class JournalCoordinator {
       KeyRing keys,
       FoundingPolicy founding,
       long snapshotBytes,
+      Duration maintenanceInterval,
       boolean offline) {
     this.founding = founding;
     this.offline = offline;
@@ -139,7 +146,7 @@ final class JournalCoordinator {
     this.keys = keys;
     divergenceDetector = new JournalDivergenceDetector(env, keys);
     replicator = new JournalReplicator(env, keys.current());
-    maintenance = new JournalMaintenance(env, keys, replicator, snapshotBytes);
+    maintenance = new JournalMaintenance(env, keys, replicator, snapshotBytes, maintenanceInterval);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
     maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
   }
@@ -359,7 +366,10 @@ final class JournalCoordinator {
   }
 
   /// Leaves the repair of a damaged database to the node, which replaces it.
-  void followNodeRepair() {
+  ///
+  /// @param states those in which the node rebuilds the catalog without being asked
+  void followNodeRepair(List<FenceCode> states) {
+    repairedStates = states;
     embeddedDatabase = true;
     env.bus()
         .subscribe(DatabaseContract.REPAIR_REPORTED, status -> repairObstacle = status.obstacle());
@@ -383,10 +393,9 @@ final class JournalCoordinator {
     inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
     if (!result.isConsistent()) {
       LOG.error(
-          "CATALOG FENCED, nothing is written or served code={} reason=\"{}\". Run 'kintsugi"
-              + " rebuild-catalog --dry-run' to see what the origins hold.",
+          "CATALOG FENCED, nothing is written or served code={} reason=\"{}\"",
           result.code(),
-          result.reason());
+          offline ? result.reason() : describeFence());
     }
     return setFence(result)
         .compose(_ ->
@@ -560,6 +569,7 @@ final class JournalCoordinator {
                     return Future.succeededFuture();
                   }
                   replicator.pause();
+                  repairedStates = List.of();
                   env.bus().publish(JournalContract.WRITER_DETECTED, new WriterDetected());
                   return applyResult(catalog, inventory, result.withConcurrentWriterWarning());
                 }));
@@ -646,6 +656,10 @@ final class JournalCoordinator {
 
   Future<JournalSynced> sync(SyncJournal request) {
     return (request.oneNodeSuffices() ? replicator.sync() : replicator.syncAcrossNodes())
+        .compose(seq ->
+            request.witnessed() && consistency.isConsistent()
+                ? waitAtMost(WITNESS_WAIT, maintenance.updateWitnesses(seq)).map(seq)
+                : Future.succeededFuture(seq))
         .map(JournalSynced::new);
   }
 
@@ -759,8 +773,7 @@ final class JournalCoordinator {
         if (!request.fromEmpty() && request.discardJournals().isEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: the catalog is forked: %s. To keep the journal and discard the catalog, use --from-empty."
-                  .formatted(consistency.reason()),
+              "Cannot rebuild: the catalog is forked: " + consistency.reason(),
               FailureReason.CATALOG_FORKED);
         }
       }
@@ -824,12 +837,20 @@ final class JournalCoordinator {
   }
 
   private String fenceMessage() {
-    var text = "the catalog is fenced (" + consistency.code() + "): " + consistency.reason();
+    return "the catalog is fenced (" + consistency.code() + "): " + describeFence();
+  }
+
+  /// Returns the reason for the fence, followed by what ends it.
+  private String describeFence() {
+    var text = String.valueOf(consistency.reason());
     var remedy = findRemedy();
     if (remedy != null) {
       return text + "; " + remedy;
     }
-    return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING, FenceCode.FORKED)
+    if (repairedStates.contains(consistency.code())) {
+      return text + "; the node rebuilds the catalog by itself";
+    }
+    return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING)
             .contains(consistency.code())
         ? text + "; run 'kintsugi rebuild-catalog'"
         : text;

@@ -17,6 +17,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import io.vertx.core.json.JsonArray;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Objects;
@@ -30,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
 /// between snapshots, and `maintenanceMillis` is the maintenance interval. With `offline`, the
 /// journal only compares and rebuilds: the catalog stays fenced and nothing is replicated.
-/// `keyExisted` and `foundingDoubt` are passed to the [FoundingPolicy].
+/// `keyExisted` and `foundingDoubt` are passed to the [FoundingPolicy]. `repairedStates` names the
+/// fences that a node with `repairsDatabase` ends by itself.
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -97,6 +99,7 @@ public final class JournalVerticle extends VerticleBase {
             keys,
             founding,
             config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES),
+            maintenanceInterval(),
             isOffline());
     env.onEnd(coordinator::stop);
     var bus = env.bus();
@@ -110,7 +113,10 @@ public final class JournalVerticle extends VerticleBase {
     bus.handle(JournalContract.STATUS, coordinator::status);
     bus.subscribe(DatabaseContract.DAMAGED, coordinator::onDamage);
     if (config().getBoolean("repairsDatabase", false)) {
-      coordinator.followNodeRepair();
+      coordinator.followNodeRepair(
+          config().getJsonArray("repairedStates", new JsonArray()).stream()
+              .map(name -> FenceCode.valueOf(name.toString()))
+              .toList());
     }
     if (!isOffline()) {
       scheduleReplication(env, coordinator);
@@ -123,9 +129,11 @@ public final class JournalVerticle extends VerticleBase {
     bus.subscribe(CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
     env.every(POLL_INTERVAL, coordinator::poll);
-    var maintenanceInterval =
-        Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
-    coordinator.scheduleMaintenance(maintenanceInterval);
+    coordinator.scheduleMaintenance(maintenanceInterval());
+  }
+
+  private Duration maintenanceInterval() {
+    return Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
   }
 
   @Override

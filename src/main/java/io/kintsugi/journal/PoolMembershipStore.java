@@ -23,16 +23,21 @@ import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.write.JournalPlacementPolicy;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,6 +49,15 @@ public final class PoolMembershipStore {
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
+
+  /// Has one queue per origin, so that a slow origin delays no other.
+  private final KeyedSerialExecutor writes = new KeyedSerialExecutor();
+
+  /// The write that waits for the running one, by origin id. Later requests join it.
+  private final Map<String, QueuedWrite> queuedWrites = new HashMap<>();
+
+  private record QueuedWrite(
+      PoolMembership membership, long minSeq, Promise<EmptyResponse> written) {}
 
   public PoolMembershipStore(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
@@ -105,7 +119,7 @@ public final class PoolMembershipStore {
             new PoolMembership.Member(
                 id,
                 row.incarnation(),
-                row.path(),
+                lastLocation(row, definitions.get(id)),
                 domains.getOrDefault(id, id),
                 draining,
                 definitions.get(id),
@@ -121,11 +135,20 @@ public final class PoolMembershipStore {
     return new PoolMembership(catalog.seq(), copies, members, removed);
   }
 
+  /// The row keeps the path at which a disk was initialized, but the definition follows its moves.
+  private static String lastLocation(OriginRow row, @Nullable OriginDefined defined) {
+    return row.kind() == OriginKind.LOCAL && defined != null
+        ? defined.definition().settings().getOrDefault("path", row.path())
+        : row.path();
+  }
+
   /// Updates every reachable origin whose copy differs. Origins that fail are left to the next
   /// call.
   ///
+  /// @param minSeq a copy that differs only by an older sequence number is kept if it has reached
+  ///   this one
   /// @param onError told of each failure on an origin that should have accepted the write
-  public Future<Void> publish(PoolMembership membership, Consumer<String> onError) {
+  public Future<Void> publish(PoolMembership membership, long minSeq, Consumer<String> onError) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list ->
@@ -133,7 +156,7 @@ public final class PoolMembershipStore {
                 list.origins().stream()
                     .filter(origin -> origin.owned() && origin.health().isUp())
                     .map(origin ->
-                        publish(membership, origin.id())
+                        enqueue(membership, minSeq, origin.id())
                             .otherwise(cause -> {
                               LOG.debug(
                                   "Membership file not written origin={}", origin.id(), cause);
@@ -149,13 +172,30 @@ public final class PoolMembershipStore {
         .mapEmpty();
   }
 
-  private Future<EmptyResponse> publish(PoolMembership membership, String originId) {
+  private Future<EmptyResponse> enqueue(PoolMembership membership, long minSeq, String originId) {
+    var queued = queuedWrites.get(originId);
+    var written = queued == null ? Promise.<EmptyResponse>promise() : queued.written();
+    queuedWrites.put(originId, new QueuedWrite(membership, minSeq, written));
+    if (queued == null) {
+      writes
+          .submit(
+              originId,
+              () -> {
+                var latest = Objects.requireNonNull(queuedWrites.remove(originId));
+                return write(latest.membership(), latest.minSeq(), originId);
+              })
+          .onComplete(written);
+    }
+    return written.future();
+  }
+
+  private Future<EmptyResponse> write(PoolMembership membership, long minSeq, String originId) {
     return env.bus()
         .request(OriginJournalContract.LIST_JOURNAL.at(originId), new ListJournal())
         .compose(files -> {
           var clusterId = files.clusterId();
           var incarnation = files.markerIncarnation();
-          if (clusterId == null || incarnation == null || isCurrent(files, membership)) {
+          if (clusterId == null || incarnation == null || isCurrent(files, membership, minSeq)) {
             return Future.succeededFuture(new EmptyResponse());
           }
           var bytes = InlineBytes.of(membership.encode(clusterId, keys.current()));
@@ -166,9 +206,10 @@ public final class PoolMembershipStore {
         });
   }
 
-  private boolean isCurrent(JournalFiles files, PoolMembership membership) {
+  private boolean isCurrent(JournalFiles files, PoolMembership membership, long minSeq) {
     var stored = PoolMembership.decode(files, keys);
     return stored != null
+        && stored.seq() >= Math.min(minSeq, membership.seq())
         && stored.seq() <= membership.seq()
         && stored.withSeq(membership.seq()).equals(membership);
   }

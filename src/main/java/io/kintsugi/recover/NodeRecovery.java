@@ -285,7 +285,8 @@ final class NodeRecovery {
   }
 
   /// Returns the last location of each origin of the pool that cannot be read, by id. Until the
-  /// catalog has been rebuilt, the membership files tell which origins there are.
+  /// catalog has been rebuilt, the membership files tell which origins there are. Only they follow
+  /// the moves of a disk.
   private Map<String, String> findMissingOrigins(MessageBus bus) {
     var markers = readMarkers(bus);
     var missing = new TreeMap<String, String>();
@@ -297,12 +298,11 @@ final class NodeRecovery {
         missing.put(row.originId(), row.path());
       }
     }
-    if (rows.isEmpty()) {
-      input.survey().newestMembership().stream()
-          .flatMap(pool -> pool.members().stream())
-          .filter(member -> !member.incarnation().equals(markers.get(member.id())))
-          .forEach(member -> missing.put(member.id(), member.location()));
-    }
+    input.survey().newestMembership().stream()
+        .flatMap(pool -> pool.members().stream())
+        .filter(member -> rows.isEmpty() || missing.containsKey(member.id()))
+        .filter(member -> !member.incarnation().equals(markers.get(member.id())))
+        .forEach(member -> missing.put(member.id(), member.location()));
     return missing;
   }
 

@@ -593,7 +593,17 @@ class KintsugiCliTest {
         """;
     assertThat(runWithData(view, "rebuild-catalog").out())
         .containsPattern("Buckets +2\\s+Object versions +3\\s+Unfinished uploads +1")
-        .doesNotContain("locations", "segments", "open_uploads");
+        .doesNotContain("locations", "segments", "open_uploads", "WARNING");
+  }
+
+  @Test
+  void rebuildThatAcceptsLossWarnsAboutRevokedCredentials() throws Exception {
+    var view =
+        """
+        {"state": "ready", "rebuild": {"phase": "done", "ended": "now", "loss_accepted": true}}
+        """;
+    assertThat(runWithData(view, "rebuild-catalog").out())
+        .contains("WARNING", "revoked credentials may work again");
   }
 
   @Test

@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 /// Fake origins that keep their journal directories in memory.
@@ -68,6 +69,7 @@ final class JournalFakeOrigins {
   volatile MarkerState marker = MarkerState.OURS;
 
   final Map<String, InlineBytes> memberships = new ConcurrentHashMap<>();
+  final AtomicInteger membershipWrites = new AtomicInteger();
 
   /// Whether snapshots are damaged as they are written, leaving their trailer intact.
   volatile boolean corruptsSnapshots;
@@ -99,7 +101,8 @@ final class JournalFakeOrigins {
                     directories.keySet().stream()
                         .map(id ->
                             new DefinitionRow(
-                                OriginDefinition.of(id, OriginKind.LOCAL, Map.of()),
+                                OriginDefinition.of(
+                                    id, OriginKind.LOCAL, Map.of("path", "/moved/" + id)),
                                 "wrapped-password",
                                 1))
                         .toList())));
@@ -151,6 +154,7 @@ final class JournalFakeOrigins {
             throw KintsugiException.of(FailureCode.UNAVAILABLE, "rejected");
           }
           if (initialized) {
+            membershipWrites.incrementAndGet();
             memberships.put(id, request.bytes());
           }
           return respond(id, new EmptyResponse());

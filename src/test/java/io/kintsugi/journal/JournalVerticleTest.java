@@ -2,6 +2,7 @@ package io.kintsugi.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JobContract.GetJob;
@@ -53,6 +54,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the journal against a fake catalog and eight fake origins (G1, F13).
@@ -985,6 +987,7 @@ class JournalVerticleTest {
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error())
         .contains(disks.down)
+        .contains("disk-4 (/moved/disk-4)")
         .contains("--accept-gap");
     assertThat(view().state()).isNotEqualTo(FenceCode.READY);
     disks.down.remove("disk-5");
@@ -1005,6 +1008,175 @@ class JournalVerticleTest {
         .asString()
         .contains("change 5");
     assertThat(view().state()).isEqualTo(FenceCode.READY);
+  }
+
+  /// Syncs like a change to a journaled table.
+  private long syncWitnessed() {
+    return bus.request(JournalContract.SYNC, SyncJournal.WITNESSED).await().seq();
+  }
+
+  /// Restarts while only `originId`, which holds no journal, is readable.
+  private void restartWithOnly(String originId, long catalogSeq) {
+    stop();
+    assertThat(disks.withJournal()).doesNotContain(originId);
+    catalog.rollBackTo(catalogSeq);
+    disks.down.addAll(allDisks());
+    disks.down.remove(originId);
+    start();
+  }
+
+  @Test
+  @DisplayName("G1: any one origin shows that the catalog lacks a revocation")
+  void originWithoutJournalWitnessesRevocation() {
+    maintenanceMillis = 3_600_000;
+    startPool(3);
+    catalog.commitChanges(2);
+    syncWitnessed();
+    restartWithOnly("disk-8", 3);
+    assertThat(view().state()).isEqualTo(FenceCode.BEHIND);
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).contains("--accept-gap");
+    disks.down.removeAll(allDisks().subList(2, DISKS));
+    assertRebuilds(5);
+    assertThat(lastRebuild().lossAccepted()).isFalse();
+  }
+
+  @Test
+  void witnessDoesNotFenceCurrentCatalog() {
+    startPool(3);
+    catalog.commitChanges(2);
+    syncWitnessed();
+    restartWithOnly("disk-8", 5);
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+  }
+
+  @Test
+  void hungWitnessDelaysNeitherRevocationsNorOtherWitnesses() {
+    maintenanceMillis = 3_600_000;
+    startPool(3);
+    disks.hung.add("disk-7");
+    for (int seq = 4; seq <= 5; seq++) {
+      catalog.commitChanges(1);
+      assertThat(syncWitnessed()).isEqualTo(seq);
+    }
+    disks.hung.clear();
+    restartWithOnly("disk-8", 4);
+    assertThat(view().state()).isEqualTo(FenceCode.BEHIND);
+  }
+
+  @Test
+  void maintenanceUpdatesWitnessesOnlyAfterChanges() {
+    maintenanceMillis = 10;
+    startPool(3);
+    var initial = disks.memberships.get("disk-8");
+    catalog.commitChanges(2);
+    sync();
+    await().until(() -> !Objects.equals(disks.memberships.get("disk-8"), initial));
+    syncWitnessed();
+    int writes = disks.membershipWrites.get();
+    int reads = catalog.readPositions.size();
+    awaitCondition(() -> catalog.readPositions.size() > reads + 30);
+    syncWitnessed();
+    assertThat(disks.membershipWrites).hasValue(writes);
+    restartWithOnly("disk-8", 3);
+    assertThat(view().state()).isEqualTo(FenceCode.BEHIND);
+  }
+
+  @Test
+  void ordinaryChangesDoNotUpdateWitnessesOneByOne() {
+    maintenanceMillis = 3_600_000;
+    startPool(3);
+    repair();
+    int writes = disks.membershipWrites.get();
+    catalog.commitChanges(1);
+    sync();
+    repair();
+    assertThat(disks.membershipWrites).hasValue(writes);
+  }
+
+  private RebuildView lastRebuild() {
+    return Objects.requireNonNull(view().rebuild());
+  }
+
+  /// Disks 1 to 3 return with changes 1 to 9, after a rebuild has continued from change 4.
+  private void forkByAcceptingGap(int newChanges) {
+    startPool(4);
+    catalog.commitChanges(5);
+    syncWitnessed();
+    stop();
+    catalog.rollBackTo(4);
+    disks.down.addAll(disks.withJournal());
+    // This origin has witnessed only the first history.
+    disks.down.add("disk-8");
+    start();
+    assertThat(rebuild(new StartRebuild(false, true, false)).lossAccepted()).isTrue();
+    LongStream.rangeClosed(5, 4 + newChanges).forEach(catalog::fork);
+    catalog.commitChanges(newChanges);
+    syncWitnessed();
+    stop();
+    disks.down.clear();
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.FORKED);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, false, 6", "7, false, 11", "2, true, 9", "7, true, 9"})
+  @DisplayName("G1: both commands that the message about a fork names resolve it")
+  void namedCommandsResolveFork(int newChanges, boolean fromEmpty, long lastSeq) {
+    forkByAcceptingGap(newChanges);
+    var discarded = fromEmpty ? "disk-4,disk-5,disk-6" : "disk-1,disk-2,disk-3";
+    var reason = view().reason();
+
+    var result = rebuild(new StartRebuild(false, false, fromEmpty, List.of(discarded.split(","))));
+
+    assertThat(result.error()).isNull();
+    assertThat(result.lossAccepted()).isTrue();
+    assertThat(reason)
+        .contains(
+            "'kintsugi rebuild-catalog %s--discard-journal %s'"
+                .formatted(fromEmpty ? "--from-empty " : "", discarded));
+    restart();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+    loseCatalog();
+    start();
+    assertRebuilds(lastSeq);
+  }
+
+  @Test
+  void discardingSparesTheChangesBeforeTheFork() {
+    maintenanceMillis = 3_600_000;
+    startPool(4);
+    var early = disks.withJournal();
+    disks.full.addAll(early);
+    catalog.commitChanges(5);
+    syncWitnessed();
+    disks.down.addAll(view().origins());
+    stop();
+    disks.full.clear();
+    catalog.rollBackTo(4);
+    start();
+    rebuild(new StartRebuild(false, true, false));
+    catalog.commitChanges(1);
+    catalog.fork();
+    syncWitnessed();
+    disks.down.clear();
+    restart();
+    assertThat(view().reason()).contains("--from-empty --discard-journal disk-1,disk-2,disk-3'");
+
+    assertThat(rebuild(new StartRebuild(false, false, true, early)).error()).isNull();
+
+    loseCatalog();
+    start();
+    assertRebuilds(9);
+  }
+
+  @Test
+  void fenceNamesTheCommandUnlessTheNodeRebuildsByItself() {
+    loseCatalogAfter(1);
+    start();
+    assertThat(errorMessage()).endsWith("run 'kintsugi rebuild-catalog'");
+    settings.put("repairsDatabase", true).put("repairedStates", List.of("LOST"));
+    restart();
+    assertThat(errorMessage()).contains("by itself").doesNotContain("rebuild-catalog");
   }
 
   private StoreFounded found(boolean force) {

@@ -304,6 +304,7 @@ public final class RestBusStubs {
             List.of(),
             List.of("photos/late"),
             List.of(),
+            false,
             Map.of("objects", 7L),
             AT,
             LATER,

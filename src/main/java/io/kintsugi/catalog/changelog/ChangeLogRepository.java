@@ -191,7 +191,7 @@ public final class ChangeLogRepository {
     return db.query("SELECT " + JournaledTables.HAS_ORIGIN)
         .compose(rows ->
             rows.iterator().next().getBoolean(0)
-                ? awaitJournal(response)
+                ? awaitJournal(response, SyncJournal.WITNESSED)
                 : Future.succeededFuture(response));
   }
 

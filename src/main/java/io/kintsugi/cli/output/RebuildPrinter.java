@@ -100,6 +100,14 @@ public final class RebuildPrinter {
         "uncertain: complete on the origins but not journaled; restored",
         rebuild.path("uncertain"));
     printList(out, "not journaled and not restored", rebuild.path("not_imported"));
+    if (done && rebuild.path("loss_accepted").asBoolean()) {
+      out.println(
+          """
+          WARNING: This rebuild leaves out changes that are missing or discarded. Deleted objects may
+          reappear, and revoked credentials may work again. Check 'kintsugi keys list' and
+          'kintsugi tokens list'.\
+          """);
+    }
   }
 
   private static String joinOrigins(JsonNode list) {

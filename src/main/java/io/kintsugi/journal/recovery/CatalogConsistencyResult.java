@@ -84,13 +84,21 @@ public record CatalogConsistencyResult(
   }
 
   private static String describeFork(HistoryComparison comparison) {
-    return comparison.matching().isEmpty()
-        ? "its changes differ from the journal: an older state was restored and then modified"
-        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild. If the catalog is an older copy, rebuild it with --from-empty. To keep the catalog, rebuild it with --discard-journal %s"
-            .formatted(
-                String.join(", ", comparison.matching()),
-                String.join(", ", comparison.diverging()),
-                String.join(",", comparison.diverging()));
+    if (comparison.matching().isEmpty()) {
+      return "its changes differ from the journal: an older state was restored and then modified."
+          + " To keep the journal and lose the changes that only the catalog has, run 'kintsugi"
+          + " rebuild-catalog --from-empty'";
+    }
+    return ("its changes match the journals of %1$s, but not those of %2$s, which may have been down"
+            + " during a rebuild. To keep the catalog and lose the writes and revocations that only"
+            + " %2$s recorded, run 'kintsugi rebuild-catalog --discard-journal %2$s'. To keep those"
+            + " and lose what the catalog has recorded since, run 'kintsugi rebuild-catalog"
+            + " --from-empty --discard-journal %1$s'")
+        .formatted(toArgument(comparison.matching()), toArgument(comparison.diverging()));
+  }
+
+  private static String toArgument(List<String> originIds) {
+    return originIds.stream().sorted().collect(Collectors.joining(","));
   }
 
   private static String originIds(List<OriginJournal> journals) {

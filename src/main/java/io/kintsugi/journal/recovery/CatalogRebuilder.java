@@ -100,7 +100,7 @@ public final class CatalogRebuilder {
     this.request = request;
     reader = new JournalRecordReader(env, keys);
     membershipStore = new PoolMembershipStore(env, keys);
-    abandoned = new AbandonedJournals(env, request.discardJournals());
+    abandoned = new AbandonedJournals(env, keys, request.discardJournals());
     started = env.clock().instant();
   }
 
@@ -136,6 +136,11 @@ public final class CatalogRebuilder {
                 seq,
                 counts,
                 adopted.size());
+            if (isLossAccepted() && !request.dryRun()) {
+              LOG.warn(
+                  "Catalog rebuilt without missing or discarded changes; revoked credentials may"
+                      + " work again. Check 'kintsugi keys list' and 'kintsugi tokens list'.");
+            }
           } else {
             error = KintsugiException.from(result.cause()).text();
             LOG.warn("Catalog rebuild stopped phase={} error={}", phase, error);
@@ -168,7 +173,7 @@ public final class CatalogRebuilder {
     enterPhase(RebuildPhase.READING, loader::progress);
     return loader
         .load()
-        .map(abandoned::exclude)
+        .compose(all -> abandoned.exclude(all, clusterId, request.fromEmpty() || fromSeq == 0))
         .compose(inventory -> {
           loadedInventory = inventory;
           return inventory
@@ -272,7 +277,7 @@ public final class CatalogRebuilder {
                   .map(member -> member.id() + " (" + member.location() + ")")
                   .collect(Collectors.joining(", ")));
     }
-    if (membership.seq() > lastSeq) {
+    if (membership.seq() > Math.max(lastSeq, abandoned.lastSeq())) {
       requireAccepted(
           "the readable journal ends at change %d, but change %d was written"
               .formatted(lastSeq, membership.seq()));
@@ -377,12 +382,13 @@ public final class CatalogRebuilder {
   private Future<Void> rebuild(CatalogRebuildPlan plan) {
     return restore(plan, request.fromEmpty())
         .andThen(_ -> CrashPoint.REBUILD_REPLAYED.hit())
-        .compose(membership -> checkOrigins().compose(_ -> abandoned.delete()).map(membership))
+        .compose(membership -> checkOrigins().map(membership))
         // Membership files that refer to abandoned changes would keep the catalog fenced.
         .compose(membership ->
             acceptedRisks.isEmpty() && abandoned.isEmpty()
                 ? Future.succeededFuture()
-                : membershipStore.publish(membership, _ -> {}))
+                : membershipStore.publish(membership, 0, _ -> {}))
+        .compose(_ -> abandoned.delete())
         .compose(_ -> {
           var finder = new UnjournaledVersionFinder(env, epoch, keys);
           enterPhase(RebuildPhase.IMPORTING, finder::progress);
@@ -489,6 +495,11 @@ public final class CatalogRebuilder {
         .otherwise(origin);
   }
 
+  private boolean isLossAccepted() {
+    boolean skipsGap = request.acceptGap() && chosenPlan != null && !chosenPlan.gaps().isEmpty();
+    return skipsGap || !acceptedRisks.isEmpty() || !abandoned.isEmpty();
+  }
+
   public RebuildView view() {
     var inventory = loadedInventory;
     var plan = chosenPlan;
@@ -509,6 +520,7 @@ public final class CatalogRebuilder {
             : Stream.concat(inventory.rejections().stream(), acceptedRisks.stream()).toList(),
         adopted,
         notAdopted,
+        isLossAccepted(),
         counts,
         started,
         ended,

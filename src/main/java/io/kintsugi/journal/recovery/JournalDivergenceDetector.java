@@ -134,6 +134,39 @@ public final class JournalDivergenceDetector {
         .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
   }
 
+  /// Returns the records of those histories among `candidates` that precede or agree with `kept`.
+  Future<List<RecordLocation>> findAncestors(
+      List<RecordLocation> candidates, List<RecordLocation> kept) {
+    var keptHistory = new InstanceHistory("kept", kept);
+    var ancestors = new ArrayList<RecordLocation>();
+    return SequentialFutures.forEach(
+            InstanceHistory.groupByInstance(candidates),
+            history ->
+                isAncestor(history, keptHistory)
+                    .onSuccess(is -> ancestors.addAll(is ? history.records() : List.of())))
+        .map(ancestors);
+  }
+
+  /// Compares the last change of `kept` up to the end of `history`. If `history` lacks it, it only
+  /// fills a gap in `kept`.
+  private Future<Boolean> isAncestor(InstanceHistory history, InstanceHistory kept) {
+    if (history.lastSeq() > kept.lastSeq()) {
+      return Future.succeededFuture(false);
+    }
+    long seq =
+        kept.records().stream()
+            .filter(record -> record.firstSeq() <= history.lastSeq())
+            .mapToLong(record -> Math.min(record.lastSeq(), history.lastSeq()))
+            .max()
+            .orElse(0);
+    if (history.recordContaining(seq).isEmpty()) {
+      return Future.succeededFuture(true);
+    }
+    var first = readChange(history.recordContaining(seq).orElseThrow(), seq);
+    var second = readChange(kept.recordContaining(seq).orElseThrow(), seq);
+    return Future.all(first, second).map(_ -> first.result().equals(second.result()));
+  }
+
   /// Fails with CONFLICT if two histories diverge, since only an operator can choose between them.
   /// Each is compared with the next one that contains its last change; agreement is transitive.
   Future<Void> requireSingleHistory(List<RecordLocation> records) {

@@ -19,11 +19,14 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.PoolMembership;
 import io.kintsugi.journal.PoolMembershipStore;
 import io.kintsugi.journal.recovery.JournalCoverage;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventoryLoader;
 import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -39,14 +42,23 @@ import org.slf4j.LoggerFactory;
 public final class JournalMaintenance {
   private static final Logger LOG = LoggerFactory.getLogger(JournalMaintenance.class);
 
+  /// Bounds the writes that only advance the membership files, since origins may be metered.
+  private static final int INTERVALS_PER_WITNESS_UPDATE = 10;
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final JournalReplicator replicator;
   private final PoolMembershipStore membershipStore;
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
-  private final KeyedSerialExecutor membershipUpdates = new KeyedSerialExecutor();
+  private final KeyedSerialExecutor membershipLoads = new KeyedSerialExecutor();
   private final long snapshotBytes;
+  private final Duration witnessInterval;
   private long lastSnapshotBytes;
+
+  /// The sequence number that every membership file has to reach.
+  private long witnessSeq;
+
+  private Instant nextWitnessUpdate = Instant.MIN;
 
   /// A failure on one origin, past which the current run has continued.
   private @Nullable String originError;
@@ -55,8 +67,14 @@ public final class JournalMaintenance {
 
   /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
   ///   snapshot applies if it is larger
+  /// @param interval the time between regular runs
   public JournalMaintenance(
-      RuntimeEnvironment env, KeyRing keys, JournalReplicator replicator, long snapshotBytes) {
+      RuntimeEnvironment env,
+      KeyRing keys,
+      JournalReplicator replicator,
+      long snapshotBytes,
+      Duration interval) {
+    witnessInterval = interval.multipliedBy(INTERVALS_PER_WITNESS_UPDATE);
     this.env = env;
     this.keys = keys;
     this.replicator = replicator;
@@ -85,11 +103,34 @@ public final class JournalMaintenance {
   public Future<Void> run() {
     return tasks.submit(() -> {
       originError = null;
-      return publishMembership()
+      return advanceWitnessSeq()
+          .compose(_ -> publishMembership())
           .compose(_ -> listOrigins())
           .compose(this::runIfNeeded)
           .compose(_ -> PeriodicJob.outcome(originError));
     });
+  }
+
+  /// Skips changes that could not be acknowledged, because a rebuild may go on without them.
+  private Future<?> advanceWitnessSeq() {
+    var now = env.monotonicNow();
+    if (replicator.durableSeq() == witnessSeq || now.isBefore(nextWitnessUpdate)) {
+      return Future.succeededFuture();
+    }
+    return replicator
+        .syncAcrossNodes()
+        .onSuccess(seq -> {
+          witnessSeq = seq;
+          nextWitnessUpdate = now.plus(witnessInterval);
+        })
+        .otherwiseEmpty();
+  }
+
+  /// Records on every reachable origin that the journal has reached `seq`. Maintenance retries the
+  /// origins that fail.
+  public Future<Void> updateWitnesses(long seq) {
+    witnessSeq = seq;
+    return publishMembership();
   }
 
   /// Completes when the usable origins hold the whole journal: with the target number of copies, or
@@ -108,19 +149,21 @@ public final class JournalMaintenance {
 
   /// Does not wait for other tasks, since a snapshot can take long.
   public Future<Void> publishMembership() {
-    return membershipUpdates.submit(this::updateMembership);
+    return membershipLoads
+        .submit(this::loadMembership)
+        .compose(membership ->
+            membershipStore.publish(membership, witnessSeq, error -> originError = error));
   }
 
   /// Syncs first, because a rebuild requires the journal to reach the membership's sequence number.
-  private Future<Void> updateMembership() {
+  private Future<PoolMembership> loadMembership() {
     Future<?> nodesRecorded =
         env.bus().isClustered()
             ? env.bus().request(CatalogNodeContract.RECORD_NODES, new RecordNodes())
             : Future.succeededFuture();
     return nodesRecorded
         .compose(_ -> membershipStore.loadFromCatalog())
-        .compose(membership -> replicator.sync().map(membership::withSeq))
-        .compose(membership -> membershipStore.publish(membership, error -> originError = error));
+        .compose(membership -> replicator.sync().map(membership::withSeq));
   }
 
   private Future<List<OriginState>> listOrigins() {
