@@ -137,9 +137,8 @@ public final class PoolMembershipStore {
 
   /// The row keeps the path at which a disk was initialized, but the definition follows its moves.
   private static String lastLocation(OriginRow row, @Nullable OriginDefined defined) {
-    return row.kind() == OriginKind.LOCAL && defined != null
-        ? defined.definition().settings().getOrDefault("path", row.path())
-        : row.path();
+    var path = defined == null ? "" : defined.definition().settings().getOrDefault("path", "");
+    return row.kind() == OriginKind.LOCAL && path.startsWith("/") ? path : row.path();
   }
 
   /// Updates every reachable origin whose copy differs. Origins that fail are left to the next

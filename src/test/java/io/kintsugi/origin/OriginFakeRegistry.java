@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
@@ -33,6 +34,10 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /// An in-memory fake of the catalog's origin definitions, drains, policies and health overrides.
 final class OriginFakeRegistry {
+  /// The last record of each origin. It is listed only with `listsRecords`.
+  final Map<String, RecordedOrigin> records = new ConcurrentHashMap<>();
+
+  volatile boolean listsRecords;
   final Map<String, DefinitionRow> definitions = new ConcurrentHashMap<>();
   final Map<String, Drain> drains = new ConcurrentHashMap<>();
   final Map<String, PolicyRow> policies = new ConcurrentHashMap<>();
@@ -47,9 +52,15 @@ final class OriginFakeRegistry {
   void registerHandlers(MessageBus bus) {
     bus.handle(
         CatalogRegistryContract.LIST_RECORDED_ORIGINS,
-        _ -> Future.succeededFuture(RecordedOrigins.NONE));
+        _ ->
+            Future.succeededFuture(
+                new RecordedOrigins(listsRecords ? records : Map.of(), List.of())));
     bus.handle(
-        CatalogRegistryContract.RECORD_ORIGINS, _ -> Future.succeededFuture(new EmptyResponse()));
+        CatalogRegistryContract.RECORD_ORIGINS,
+        request -> {
+          request.origins().forEach(origin -> records.put(origin.row().definition().id(), origin));
+          return Future.succeededFuture(new EmptyResponse());
+        });
     bus.handle(
         CatalogRegistryContract.LIST_DEFINITIONS,
         _ ->

@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigin;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -34,6 +35,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
@@ -52,6 +54,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.awaitility.Awaitility;
@@ -567,6 +570,28 @@ class OriginRegistryTest {
     fixture.check("a");
     awaitPath("a", "b", MarkerState.OURS);
     awaitPath("b", "a", MarkerState.OURS);
+  }
+
+  private RecordedOrigin recordOf(String id) throws Exception {
+    fixture.request(OriginRegistryContract.RESTORE_ORIGINS, new RestoreOrigins());
+    return Objects.requireNonNull(fixture.registry.records.get(id));
+  }
+
+  @Test
+  void movedDiskIsRecordedOnceAtItsNewPath() throws Exception {
+    fixture.registry.listsRecords = true;
+    var first = fixture.origin("a").start();
+    recordOf("a");
+    fixture.stop(first);
+    moveDisk("a", "b");
+    fixture.with("origins", new JsonArray()).origin("b").start();
+    awaitPath("a", "b", MarkerState.OURS);
+
+    var recorded = recordOf("a");
+
+    assertThat(recorded.row().definition().settings())
+        .containsEntry("path", fixture.root("b").toString());
+    assertThat(recordOf("a")).isSameAs(recorded);
   }
 
   @Test

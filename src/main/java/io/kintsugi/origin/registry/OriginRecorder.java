@@ -26,6 +26,7 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps a journaled record of each origin of this node that depends on the node's configuration,
@@ -135,7 +136,9 @@ public final class OriginRecorder {
           boolean isKnown =
               recorded == null
                   ? version > 0 && inlined.equals(running)
-                  : inlined.equals(earlier) && recorded.node().equals(env.node());
+                  : inlined.equals(earlier)
+                      && recorded.node().equals(env.node())
+                      && !hasMoved(inlined, recorded);
           if (!isKnown) {
             var stored =
                 registry.toSaveRequest(inlined.definition(), inlined.credentials(), version);
@@ -143,6 +146,14 @@ public final class OriginRecorder {
             changed.add(new RecordedOrigin(env.node(), row));
           }
         });
+  }
+
+  /// Compares the stored forms, because loading a record gives it the path where its disk was
+  /// found.
+  private boolean hasMoved(Backend running, RecordedOrigin recorded) {
+    return !Objects.equals(
+        registry.toStoredForm(running.definition()).settings().get("path"),
+        recorded.row().definition().settings().get("path"));
   }
 
   private Future<Void> publish() {
