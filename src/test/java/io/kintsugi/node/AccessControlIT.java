@@ -890,6 +890,7 @@ class AccessControlIT {
     node.terminate();
     TestPostgres.remove(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
+    RunningNode.forgetDatabase(node.data());
     node.restart();
     rest.close();
     rest = new RestTestClient(URI.create(node.httpUrl()).getPort());

@@ -510,6 +510,7 @@ class BucketOperationsIT {
     node.terminate();
     TestPostgres.remove(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
+    RunningNode.forgetDatabase(node.data());
     restart();
     new CommandRunner(temp)
         .runChecked(

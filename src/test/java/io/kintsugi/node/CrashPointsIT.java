@@ -166,6 +166,7 @@ class CrashPointsIT {
     node.killPostgres();
     new CommandRunner(data).runChecked("rm", "-r", data.resolve("postgres").toString());
     TestPostgres.installTemplate(data);
+    RunningNode.forgetDatabase(data);
   }
 
   private static void rebuild(RunningNode node) throws Exception {

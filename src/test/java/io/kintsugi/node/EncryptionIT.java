@@ -652,6 +652,7 @@ class EncryptionIT {
     node.killPostgres();
     new CommandRunner(data).runChecked("rm", "-r", data.resolve("postgres").toString());
     TestPostgres.installTemplate(data);
+    RunningNode.forgetDatabase(data);
     node.restart();
     reconnect();
 

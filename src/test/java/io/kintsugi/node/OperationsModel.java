@@ -370,12 +370,11 @@ final class OperationsModel implements AutoCloseable {
     TestPostgres.unlinkBinaries(node.data());
     discard(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
+    RunningNode.forgetDatabase(node.data());
     discardRemovedDisks();
     start();
     log("  rebuild");
-    if (rest.get("/admin/catalog").path("rebuild").isNull()) {
-      rest.post("/admin/catalog/rebuild", "{}");
-    }
+    rest.post("/admin/catalog/rebuild", "{}");
     awaitRebuilt();
   }
 

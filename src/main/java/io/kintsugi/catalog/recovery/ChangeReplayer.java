@@ -46,7 +46,6 @@ import io.kintsugi.catalog.heal.ExcessReplicaRepository;
 import io.kintsugi.catalog.heal.RestripeRepository;
 import io.kintsugi.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.catalog.object.CommitTransaction;
-import io.kintsugi.catalog.object.MultipartCompleter;
 import io.kintsugi.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
