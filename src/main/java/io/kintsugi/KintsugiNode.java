@@ -194,7 +194,7 @@ public final class KintsugiNode {
       }
       installSuppliedClusterKey(config);
       if (postgres != null) {
-        postgres.checkIntegrity();
+        runUnlessCancelled(postgres::checkIntegrity, cancelled);
         if (offline && postgres.damage() != null) {
           throw new StartupException("The database is damaged");
         }
@@ -285,6 +285,20 @@ public final class KintsugiNode {
       deployments.clear();
       inStartOrder.forEach(deployments::push);
     }
+  }
+
+  /// Stops waiting for a long step if the start is cancelled. The step ends with the database.
+  private static void runUnlessCancelled(Runnable step, Future<Void> cancelled) {
+    var done = Promise.<Void>promise();
+    cancelled.onSuccess(_ -> done.tryFail(new StartupException("shutdown requested")));
+    Thread.ofPlatform()
+        .daemon()
+        .uncaughtExceptionHandler((_, cause) -> done.tryFail(cause))
+        .start(() -> {
+          step.run();
+          done.tryComplete();
+        });
+    done.future().await();
   }
 
   private static void requireClusterVerticles(
