@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -128,8 +129,10 @@ class FullDiskIT {
     disks.fill(DISKS, JOURNAL_BYTES);
     try {
       var dataDir = disks.mountPoint(DISKS).resolve("node").toString();
+      // Away from the configuration file, whose origins need the running node's key.
+      var work = Files.createTempDirectory(data, "work");
       var result =
-          RunningNode.runExpectingFailure(data, disks.commandPrefix(data), "--data", dataDir);
+          RunningNode.runExpectingFailure(work, disks.commandPrefix(work), "--data", dataDir);
       assertThat(result.exitCode()).isEqualTo(1);
       assertThat(result.lines())
           .anyMatch(line -> line.contains("data directory " + dataDir + " is full"));
