@@ -164,7 +164,15 @@ final class MachineScenarios {
 
   private void awaitFullRedundancy() throws Exception {
     cluster.awaitHealthy();
-    cluster.rest(cluster.primary()).awaitFullRedundancy(HEAL_TIMEOUT);
+    var rest = cluster.rest(cluster.primary());
+    rest.awaitFullRedundancy(HEAL_TIMEOUT);
+    await("every bucket survives the loss of a node")
+        .atMost(HEAL_TIMEOUT)
+        .pollInterval(Duration.ofSeconds(1))
+        .ignoreExceptions()
+        .until(() ->
+            rest.get("/api/v1/durability").findValues("survives_node_losses").stream()
+                .allMatch(losses -> losses.asInt(1) > 0));
   }
 
   /// The former primary returns last, so the other two must manage without it.
