@@ -7,8 +7,12 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,7 +21,9 @@ import org.slf4j.LoggerFactory;
 /// temporary token while the catalog is fenced, and the initial ones if the store never had any.
 final class InitialCredentialRequester {
   private static final Logger LOG = LoggerFactory.getLogger(InitialCredentialRequester.class);
+  private static final long RETRY_MILLIS = Duration.ofHours(1).toMillis();
 
+  private final RuntimeEnvironment env;
   private final MessageBus bus;
   private final String node;
   private final boolean clustered;
@@ -25,19 +31,37 @@ final class InitialCredentialRequester {
   private volatile boolean recovering;
 
   InitialCredentialRequester(
-      MessageBus bus, String node, boolean clustered, Consumer<InitialCredentials> printer) {
-    this.bus = bus;
+      RuntimeEnvironment env,
+      String node,
+      boolean clustered,
+      Consumer<InitialCredentials> printer) {
+    this.env = env;
+    bus = env.bus();
     this.node = node;
     this.clustered = clustered;
     this.printer = printer;
   }
 
+  /// Keeps trying in the background if the database is away, as during a failover. The node already
+  /// serves its disks to the others, so that must not stop it.
   Future<?> start() {
     bus.subscribe(
         CatalogJournalContract.FENCE_CHANGED,
         fence -> request(fence).onFailure(cause -> LOG.warn("Cannot issue credentials", cause)));
+    return requestForCurrentState()
+        .recover(cause -> {
+          if (!RetryPolicy.isRetryable(KintsugiException.from(cause))) {
+            return Future.failedFuture(cause);
+          }
+          RetryPolicy.runWithDeadline(env, RETRY_MILLIS, () -> true, this::requestForCurrentState)
+              .onFailure(last -> LOG.warn("Cannot issue credentials", last));
+          return Future.succeededFuture();
+        });
+  }
+
+  private Future<Void> requestForCurrentState() {
     return bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .compose(state -> request(state.fence()));
+        .compose(state -> request(state.fence()).mapEmpty());
   }
 
   /// In a cluster, the command that founds it returns the initial credentials. A node that starts

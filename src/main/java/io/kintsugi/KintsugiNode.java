@@ -466,8 +466,8 @@ public final class KintsugiNode {
   /// fence changes. Called after startup, so that a failed start cannot lose them.
   void issueCredentials(Consumer<InitialCredentials> printer) {
     if (deployments.stream().anyMatch(deployment -> deployment.name().equals("access"))) {
-      var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-      new InitialCredentialRequester(bus, config.node(), config.cluster() != null, printer)
+      var env = VertxEnvironment.of(vertx, new JsonObject());
+      new InitialCredentialRequester(env, config.node(), config.cluster() != null, printer)
           .start()
           .await();
     }
