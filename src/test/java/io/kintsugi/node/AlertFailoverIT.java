@@ -84,6 +84,10 @@ class AlertFailoverIT {
       node.restart();
       webhook.awaitAccepted("firing: " + down, "resolved: " + down);
 
+      // A notification whose delivery is not recorded before the outage is sent again.
+      await()
+          .until(
+              () -> cluster.query("SELECT id FROM alert.outbox WHERE state = 'pending'").isEmpty());
       webhook.requests.clear();
       link.setMode(FaultMode.RESET);
       webhook.awaitAccepted("firing: The database is down");
