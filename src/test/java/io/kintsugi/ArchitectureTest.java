@@ -97,7 +97,7 @@ class ArchitectureTest {
           "OffHeapPool.HUGE_PAGES",
           "ReedSolomonCodec.CODECS",
           "TraceContext.LOCAL",
-          "UploadLimiter.SHARED");
+          "GatewayMemoryLimiter.SHARED");
 
   /// Never modified after their class is initialized.
   private static final List<String> CONSTANTS_OF_MUTABLE_TYPES =

@@ -8,35 +8,26 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 
-/// Limits the total memory of concurrent transfers.
+/// Limits the total memory of concurrent requests.
 ///
 /// Requests that do not fit wait briefly in FIFO order and are then rejected, which sheds load
-/// instead of slowing every client. Small requests have a reserve and may bypass the queue, so that
-/// slow transfers of large objects cannot starve them.
+/// instead of slowing every client.
 public final class MemoryLimiter {
   private static final Duration MAX_WAIT = Duration.ofSeconds(2);
-
-  /// A request is small if it needs at most 1/64 of the budget.
-  private static final int SMALL_REQUEST_DIVISOR = 64;
 
   private static final int MAX_WAITERS = 1_000;
 
   private final RuntimeEnvironment env;
   private final long budgetBytes;
-  private final long smallReserveBytes;
   private final ArrayDeque<Waiter> queue = new ArrayDeque<>();
   private long usedBytes;
-  private long smallRequestBytes;
 
   private record Waiter(long costBytes, Promise<Permit> granted) {}
 
-  /// @param smallReserveBytes the part of the budget reserved for small requests; 0 for strict FIFO
-  public MemoryLimiter(RuntimeEnvironment env, long budgetBytes, long smallReserveBytes) {
+  public MemoryLimiter(RuntimeEnvironment env, long budgetBytes) {
     this.env = env;
     this.budgetBytes = budgetBytes;
-    this.smallReserveBytes = smallReserveBytes;
   }
 
   /// A memory reservation. Releasing it is idempotent.
@@ -47,14 +38,12 @@ public final class MemoryLimiter {
     private Permit(long costBytes) {
       this.costBytes = costBytes;
       usedBytes += costBytes;
-      smallRequestBytes += isSmall(costBytes) ? costBytes : 0;
     }
 
     public void release() {
       if (!released) {
         released = true;
         usedBytes -= costBytes;
-        smallRequestBytes -= isSmall(costBytes) ? costBytes : 0;
         admitWaiting();
       }
     }
@@ -62,8 +51,8 @@ public final class MemoryLimiter {
 
   public Future<Permit> acquire(long requestedBytes) {
     // Cap oversized requests so that they can run alone.
-    long costBytes = Math.min(requestedBytes, budgetBytes - smallReserveBytes);
-    if (fits(costBytes) && (queue.isEmpty() || mayBypassQueue(costBytes))) {
+    long costBytes = Math.min(requestedBytes, budgetBytes);
+    if (fits(costBytes) && queue.isEmpty()) {
       return Future.succeededFuture(new Permit(costBytes));
     }
     if (queue.size() >= MAX_WAITERS) {
@@ -101,35 +90,15 @@ public final class MemoryLimiter {
         FailureReason.SLOW_DOWN);
   }
 
-  /// Small requests bypass the queue only up to the reserve, so that large ones are not starved.
-  private boolean mayBypassQueue(long costBytes) {
-    return isSmall(costBytes) && smallRequestBytes + costBytes <= smallReserveBytes;
-  }
-
-  private boolean isSmall(long costBytes) {
-    return costBytes <= budgetBytes / SMALL_REQUEST_DIVISOR;
-  }
-
   private boolean fits(long costBytes) {
-    long reservedBytes = isSmall(costBytes) ? 0 : smallReserveBytes;
-    return usedBytes + costBytes <= budgetBytes - reservedBytes;
+    return usedBytes + costBytes <= budgetBytes;
   }
 
   private void admitWaiting() {
-    var admitted = new ArrayList<Runnable>();
-    boolean skippedWaiter = false;
-    for (var iterator = queue.iterator(); iterator.hasNext(); ) {
-      var waiter = iterator.next();
-      if (fits(waiter.costBytes()) && (!skippedWaiter || mayBypassQueue(waiter.costBytes()))) {
-        iterator.remove();
-        var permit = new Permit(waiter.costBytes());
-        admitted.add(() -> waiter.granted().complete(permit));
-      } else {
-        skippedWaiter = true;
-      }
+    while (!queue.isEmpty() && fits(queue.getFirst().costBytes())) {
+      var waiter = queue.remove();
+      waiter.granted().complete(new Permit(waiter.costBytes()));
     }
-    // Complete after the loop, because callbacks may re-enter acquire or release.
-    admitted.forEach(Runnable::run);
   }
 
   long usedBytes() {

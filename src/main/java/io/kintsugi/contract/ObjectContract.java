@@ -195,11 +195,6 @@ public final class ObjectContract {
         @Nullable String publicId) {
       this(versionId, info, offset, lengthBytes, publicId, null);
     }
-
-    public ObjectOpened withRange(ByteRange.Slice range) {
-      return new ObjectOpened(
-          versionId, info, range.offset(), range.lengthBytes(), publicId, cachedAt);
-    }
   }
 
   public record PutPart(

@@ -15,8 +15,8 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes <= 512 * MIB;
   }
 
-  /// Request bodies and large REST responses in the gateways.
-  public long uploadBytes() {
+  /// Request and response bodies in the gateways.
+  public long gatewayBytes() {
     return heapBytes / 4;
   }
 
@@ -40,6 +40,12 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / (96 * 1024);
   }
 
+  /// The transfers whose sockets may size their own send buffers. The kernel grows each to 4 MiB,
+  /// which counts against the memory of a container.
+  public long maxAutoTunedSockets() {
+    return heapBytes / (4 * MIB);
+  }
+
   /// REST block requests, divided among the gateway instances.
   public long blockRequestBytes() {
     return Math.min(heapBytes / 16, 512 * MIB);
@@ -55,7 +61,7 @@ public record MemoryBudgets(long heapBytes) {
   }
 
   long totalOnHeapBytes() {
-    return uploadBytes()
+    return gatewayBytes()
         + objectTransferBytes()
         + healBytes()
         + requestHeadBytes()

@@ -23,20 +23,19 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.object.encryption.EncryptedObjectReader;
-import io.kintsugi.object.read.ObjectDataReader;
+import io.kintsugi.object.encryption.DecryptingContentSource;
+import io.kintsugi.object.read.ContentSource;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.read.ReadPurpose;
+import io.kintsugi.object.read.ShardContentSource;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
 import io.kintsugi.object.write.WriteJob;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
-import io.vertx.core.buffer.Buffer;
 import java.util.HashSet;
 import java.util.Set;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Copies objects and parts by reading verified data from the source and writing new segments.
@@ -254,8 +253,7 @@ final class CopyObjectHandler {
   }
 
   private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
-    private final ObjectEntry entry;
-    private final @Nullable DataKey dataKey;
+    private final ContentSource source;
     private final ByteRange.Slice range;
     private final ChecksumCalculator calculator;
     private final @Nullable String requestId;
@@ -266,8 +264,8 @@ final class CopyObjectHandler {
         ByteRange.Slice range,
         @Nullable ChecksumAlgorithm algorithm,
         @Nullable String requestId) {
-      this.entry = entry;
-      this.dataKey = dataKey;
+      var stored = new ShardContentSource(readers, entry, ReadPurpose.COPY);
+      source = DecryptingContentSource.plaintextOf(env, stored, entry.info(), dataKey);
       this.range = range;
       this.requestId = requestId;
       calculator = new ChecksumCalculator(env, algorithm);
@@ -283,32 +281,19 @@ final class CopyObjectHandler {
 
     @Override
     public long memoryBytes() {
-      return ObjectDataReader.memoryBytes(entry, range.lengthBytes())
-          + EncryptedObjectReader.memoryBytes(entry, range.lengthBytes());
+      return source.memoryBytes(range.lengthBytes());
     }
 
     @Override
     public Future<Void> writeTo(ObjectDataWriter writer) {
-      return transferTo(bytes ->
+      return source
+          .open(range.offset(), range.lengthBytes())
+          .transferTo(bytes ->
               checkCallerWaiting()
                   .compose(_ -> calculator.update(bytes))
                   .compose(_ -> writer.write(bytes)))
           .compose(_ -> checkCallerWaiting())
           .onSuccess(_ -> CrashPoint.COPY_READ.hit());
-    }
-
-    private Future<Void> transferTo(Function<Buffer, Future<Void>> target) {
-      return dataKey == null
-          ? transferStored(range, target)
-          : new EncryptedObjectReader(env, entry, dataKey, range)
-              .transferTo(target, this::transferStored);
-    }
-
-    private Future<Void> transferStored(
-        ByteRange.Slice stored, Function<Buffer, Future<Void>> target) {
-      return readers
-          .open(entry, stored.offset(), stored.lengthBytes(), ReadPurpose.COPY)
-          .transferTo(target);
     }
 
     private Future<Void> checkCallerWaiting() {

@@ -1,7 +1,5 @@
 package io.kintsugi.object;
 
-import io.kintsugi.common.CacheWriteTee;
-import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.encryption.DataKey;
@@ -10,23 +8,26 @@ import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.ObjectOpened;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.core.stream.ByteStreamSink;
-import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.object.encryption.EncryptedObjectReader;
-import io.kintsugi.object.read.ObjectDataReader;
+import io.kintsugi.object.encryption.DecryptingContentSource;
+import io.kintsugi.object.read.CacheContentSource;
+import io.kintsugi.object.read.CacheFillingContentSource;
+import io.kintsugi.object.read.ContentSource;
+import io.kintsugi.object.read.DownloadSender;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.read.ReadPurpose;
+import io.kintsugi.object.read.ShardContentSource;
 import io.kintsugi.object.support.ForegroundLoadReporter;
+import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.vertx.core.Future;
-import io.vertx.core.buffer.Buffer;
+import io.vertx.core.Promise;
+import java.time.Instant;
 import java.util.BitSet;
-import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Serves object reads from shards and falls back to the offline cache. It responds only after the
@@ -36,22 +37,44 @@ final class GetObjectHandler {
   private final RuntimeEnvironment env;
   private final ClusterKey clusterKey;
   private final ObjectReaderFactory readers;
-  private final MemoryLimiter memoryLimiter;
+  private final TransferMemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
   private final ForegroundLoadReporter load;
+
+  /// What is left of the memory for downloads that keep the list of all their segments.
+  private long freeSegmentListBytes;
 
   GetObjectHandler(
       RuntimeEnvironment env,
       ClusterKey clusterKey,
       ObjectReaderFactory readers,
-      MemoryLimiter memoryLimiter,
+      TransferMemoryLimiter memoryLimiter,
+      long segmentListBytes,
       ForegroundLoadReporter load) {
     this.env = env;
     this.clusterKey = clusterKey;
     this.readers = readers;
     this.load = load;
     this.memoryLimiter = memoryLimiter;
+    freeSegmentListBytes = segmentListBytes;
     cache = new OfflineCacheClient(env);
+  }
+
+  /// A download whose object has been found. It does not refer to the segments, which can be large.
+  ///
+  /// @param ended completes when the stream has ended, or the request has failed
+  private record Download(
+      GetObject request,
+      String versionId,
+      @Nullable String publicId,
+      ObjectInfo info,
+      @Nullable DataKey dataKey,
+      ByteRange.Slice range,
+      Promise<Void> ended) {
+    ObjectOpened toResponse(@Nullable Instant cachedAt) {
+      return new ObjectOpened(
+          versionId, info, range.offset(), range.lengthBytes(), publicId, cachedAt);
+    }
   }
 
   Future<ObjectOpened> getObject(GetObject request) {
@@ -65,25 +88,45 @@ final class GetObjectHandler {
         DataKey.open(
             clusterKey, request.customerKey(), entry.bucket(), entry.key(), entry.info().headers());
     var range = request.range().resolve(entry.info().sizeBytes());
-    return dataKey == null
-        ? read(entry, range, request.destination())
-        : new EncryptedObjectReader(env, entry, dataKey, range)
-            .sendTo(request.destination(), (stored, ticket) -> read(entry, stored, ticket));
+    var download =
+        new Download(
+            request,
+            entry.versionId(),
+            entry.publicId(),
+            entry.info(),
+            dataKey,
+            range,
+            Promise.promise());
+    var shards = new ShardContentSource(readers, entry, ReadPurpose.DOWNLOAD);
+    limitSegmentList(download, shards);
+    return read(download, shards).onFailure(_ -> download.ended().tryComplete());
   }
 
-  /// Streams a range of stored bytes. Tries the cache first if the origins are known to be down, to
-  /// avoid waiting for all retries.
-  private Future<ObjectOpened> read(
-      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
-    return hasTooFewReachableShards(entry)
-        ? readFromCache(entry, range, destination)
-            .recover(_ -> readFromShards(entry, range, destination))
-        : readFromShards(entry, range, destination)
+  /// An object can have 10,000 segments, which a thousand downloads cannot all keep.
+  private void limitSegmentList(Download download, ShardContentSource shards) {
+    long listBytes = shards.segmentListBytes();
+    if (listBytes > freeSegmentListBytes) {
+      shards.pageSegments();
+    } else if (listBytes > 0) {
+      freeSegmentListBytes -= listBytes;
+      download.ended().future().onComplete(_ -> freeSegmentListBytes += listBytes);
+    }
+  }
+
+  /// Tries the cache first if the origins are known to be down, to avoid waiting for all retries.
+  private Future<ObjectOpened> read(Download download, ShardContentSource shards) {
+    return hasTooFewReachableShards(shards.entry())
+        ? readFromCache(download).recover(_ -> readFromShards(download, shards))
+        : readFromShards(download, shards)
             .recover(cause ->
-                OfflineCacheClient.allowsFallback(KintsugiException.from(cause))
-                    ? readFromCache(entry, range, destination)
-                        .recover(_ -> Future.failedFuture(cause))
+                allowsFallback(KintsugiException.from(cause))
+                    ? readFromCache(download).recover(_ -> Future.failedFuture(cause))
                     : Future.failedFuture(cause));
+  }
+
+  /// A read from the cache would wait for the same memory.
+  private static boolean allowsFallback(KintsugiException failure) {
+    return OfflineCacheClient.allowsFallback(failure) && !failure.is(FailureReason.SLOW_DOWN);
   }
 
   private boolean hasTooFewReachableShards(ObjectEntry entry) {
@@ -106,62 +149,48 @@ final class GetObjectHandler {
     return state != null && OriginRank.of(state).tier() == OriginRank.Tier.UNHEALTHY;
   }
 
-  private Future<ObjectOpened> readFromCache(
-      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
-    return cache
-        .read(entry.versionId(), range.offset(), range.lengthBytes(), destination)
-        .map(cached ->
-            new ObjectOpened(
-                entry.versionId(),
-                entry.info(),
-                range.offset(),
-                range.lengthBytes(),
-                entry.publicId(),
-                cached.storedAt()));
+  private Future<ObjectOpened> readFromCache(Download download) {
+    var cached = new CacheContentSource(env, cache, download.versionId());
+    return send(download, cached).map(_ -> download.toResponse(cached.storedAt()));
   }
 
-  private Future<ObjectOpened> readFromShards(
-      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
-    var reader = readers.open(entry, range.offset(), range.lengthBytes(), ReadPurpose.DOWNLOAD);
-    return memoryLimiter
-        .acquire(
-            ObjectDataReader.memoryBytes(entry, range.lengthBytes())
-                + EncryptedObjectReader.memoryBytes(entry, range.lengthBytes()))
-        .compose(permit -> {
-          return reader
-              .next()
-              .compose(first ->
-                  openCacheTee(entry, range)
-                      .map(tee -> {
-                        var sink = env.streams().connect(destination);
-                        var pump = new ResponsePump(reader, sink, tee.orElse(null));
-                        load.track(sink.done())
-                            .onComplete(_ -> {
-                              reader.close();
-                              permit.release();
-                            });
-                        pump.send(first);
-                        return new ObjectOpened(
-                            entry.versionId(),
-                            entry.info(),
-                            range.offset(),
-                            range.lengthBytes(),
-                            entry.publicId());
-                      }))
-              .onFailure(_ -> {
-                reader.close();
-                permit.release();
-              });
+  private Future<ObjectOpened> readFromShards(Download download, ShardContentSource shards) {
+    return fillingCache(download, shards)
+        .compose(stored -> send(download, stored))
+        .map(_ -> download.toResponse(null));
+  }
+
+  /// Completes when the first data has been verified and sent.
+  private Future<Void> send(Download download, ContentSource stored) {
+    var content =
+        DecryptingContentSource.plaintextOf(env, stored, download.info(), download.dataKey());
+    var sender = new DownloadSender(content, download.range(), memoryLimiter, "");
+    return sender
+        .open()
+        .map(_ -> {
+          var sink = env.streams().connect(download.request().destination());
+          load.track(sink.done()).onComplete(_ -> download.ended().tryComplete());
+          sender.sendTo(sink);
+          return null;
         });
   }
 
   /// Only complete reads are cached.
-  private Future<Optional<CacheWriteTee>> openCacheTee(ObjectEntry entry, ByteRange.Slice range) {
-    long sizeBytes = EncryptionMetadata.storedBytes(entry.info());
-    boolean fullRead = range.offset() == 0 && range.lengthBytes() == sizeBytes;
-    return fullRead
-        ? cache.openTee(entry.versionId(), sizeBytes, () -> isRemote(entry))
-        : OfflineCacheClient.NO_TEE;
+  private Future<ContentSource> fillingCache(Download download, ShardContentSource shards) {
+    if (download.range().lengthBytes() != download.info().sizeBytes()) {
+      return Future.succeededFuture(shards);
+    }
+    long sizeBytes = EncryptionMetadata.storedBytes(download.info());
+    return cache
+        .openTee(download.versionId(), sizeBytes, () -> isRemote(shards.entry()))
+        .map(opened -> {
+          if (opened.isEmpty()) {
+            return shards;
+          }
+          var tee = opened.get();
+          download.ended().future().onComplete(_ -> tee.abort("The read was aborted"));
+          return new CacheFillingContentSource(shards, tee, sizeBytes);
+        });
   }
 
   private boolean isRemote(ObjectEntry entry) {
@@ -174,67 +203,5 @@ final class GetObjectHandler {
       }
     }
     return false;
-  }
-
-  /// Streams data from the reader to the client and the cache, with backpressure.
-  private static final class ResponsePump {
-    private final ObjectDataReader reader;
-    private final ByteStreamSink sink;
-    private final @Nullable CacheWriteTee tee;
-    private boolean closed;
-
-    ResponsePump(ObjectDataReader reader, ByteStreamSink sink, @Nullable CacheWriteTee tee) {
-      this.reader = reader;
-      this.sink = sink;
-      this.tee = tee;
-      sink.done()
-          .onComplete(_ -> {
-            closed = true;
-            if (tee != null) {
-              tee.abort("The read was aborted");
-            }
-          });
-    }
-
-    private void send(List<Buffer> buffers) {
-      if (closed) {
-        return;
-      }
-      if (buffers.isEmpty()) {
-        if (tee != null) {
-          tee.end();
-        }
-        sink.end();
-        return;
-      }
-      if (tee != null) {
-        // Two receivers share these buffers, so neither may return them to the pool.
-        buffers.forEach(BufferLease::detach);
-        tee.write(buffers);
-      }
-      buffers.forEach(sink::write);
-      if (sink.writeQueueFull()) {
-        sink.drainHandler(_ -> readNextWhenCacheReady());
-      } else {
-        readNextWhenCacheReady();
-      }
-    }
-
-    private void readNextWhenCacheReady() {
-      if (tee == null) {
-        readNext();
-      } else {
-        tee.whenWritable(this::readNext);
-      }
-    }
-
-    private void readNext() {
-      if (!closed) {
-        reader
-            .next()
-            .onSuccess(this::send)
-            .onFailure(cause -> sink.abort(KintsugiException.from(cause)));
-      }
-    }
   }
 }

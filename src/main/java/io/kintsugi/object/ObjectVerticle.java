@@ -1,6 +1,5 @@
 package io.kintsugi.object;
 
-import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.ObjectContract;
@@ -15,6 +14,7 @@ import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.support.DataPathConfig;
 import io.kintsugi.object.support.ForegroundLoadReporter;
 import io.kintsugi.object.support.OriginStateCache;
+import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
 /// - `packs`: false to store every shard in its own file.
 /// - `verifyLocalTags`: false to let downloads skip the block tags of shards on local origins.
 public final class ObjectVerticle extends VerticleBase {
-  private static final int SMALL_RESERVE_DIVISOR = 16;
+  /// The segment lists of downloads get a sixteenth of the budget.
+  private static final int SEGMENT_LIST_DIVISOR = 16;
 
   private final DataPathConfig dataPathConfig;
   private @Nullable WriteSessionManager sessions;
@@ -94,13 +95,14 @@ public final class ObjectVerticle extends VerticleBase {
             new SlowShardMonitor(env),
             readers);
     var buckets = new BucketConfigCache(env);
-    var limiter = new MemoryLimiter(env, budgetBytes(), budgetBytes() / SMALL_RESERVE_DIVISOR);
+    long segmentListBytes = budgetBytes() / SEGMENT_LIST_DIVISOR;
+    var limiter = new TransferMemoryLimiter(env, budgetBytes() - segmentListBytes);
     var jobFactory = new WriteJobFactory(env, key);
     var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
     var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
     var load = new ForegroundLoadReporter(env);
     load.start();
-    var getHandler = new GetObjectHandler(env, key, readers, limiter, load);
+    var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
     var copyHandler =
         new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);

@@ -1,6 +1,5 @@
 package io.kintsugi.object;
 
-import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.PoolTopology;
 import io.kintsugi.common.WriteSession;
@@ -43,6 +42,7 @@ import io.kintsugi.object.read.ManifestReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.read.ReadPurpose;
+import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.kintsugi.object.write.EtagHasher;
 import io.kintsugi.object.write.RedundancyPolicy;
 import io.kintsugi.object.write.SegmentSink;
@@ -51,6 +51,7 @@ import io.kintsugi.object.write.SmallSegmentWriter;
 import io.kintsugi.object.write.StripedSegmentWriter;
 import io.kintsugi.object.write.WriteFallback;
 import io.kintsugi.object.write.WriteLayoutDecision;
+import io.kintsugi.object.write.WriteMemory;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -75,14 +76,14 @@ final class RestripeHandler {
   private final SegmentWriterContext context;
   private final ObjectReaderFactory readers;
   private final WriteSessionManager sessions;
-  private final MemoryLimiter memoryLimiter;
+  private final TransferMemoryLimiter memoryLimiter;
   private final ManifestReader manifests;
 
   RestripeHandler(
       SegmentWriterContext context,
       ObjectReaderFactory readers,
       WriteSessionManager sessions,
-      MemoryLimiter memoryLimiter) {
+      TransferMemoryLimiter memoryLimiter) {
     this.context = context;
     this.readers = readers;
     this.sessions = sessions;
@@ -225,8 +226,8 @@ final class RestripeHandler {
     var source = toObjectEntry(request);
     int shards = plan.write().layout().shards();
     long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
-    return memoryLimiter
-        .acquire(bufferBytes + ObjectDataReader.memoryBytes(source, request.segment().sizeBytes()))
+    long readBytes = ObjectDataReader.memoryBytes(source, request.segment().sizeBytes());
+    return WriteMemory.reserve(context.env(), memoryLimiter, bufferBytes + readBytes)
         .compose(permit ->
             sessions
                 .acquire()

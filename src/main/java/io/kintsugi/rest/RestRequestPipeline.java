@@ -19,9 +19,9 @@ import io.kintsugi.rest.support.PathSuggester;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.ResponseBodyWriter;
 import io.kintsugi.web.StalledRequestLimiter;
-import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.MonitoredRequest;
@@ -203,9 +203,9 @@ final class RestRequestPipeline {
     long sizeBytes = Math.min(declaredLength(context.request()), bodyType.limitBytes());
     MonitoredRequest monitored = requireNonNull(context.get(MONITORED_KEY));
     boolean streamed = bodyType == RestRoute.BodyType.STREAM;
-    UploadLimiter.SHARED
+    GatewayMemoryLimiter.SHARED
         .run(
-            streamed ? Math.min(sizeBytes, UploadLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
+            streamed ? Math.min(sizeBytes, GatewayMemoryLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
             () -> {
               var ended = Promise.<Void>promise();
               RestRequest.onFinished(context, ended::tryComplete);
@@ -440,7 +440,8 @@ final class RestRequestPipeline {
     if (reply instanceof RestResponse.Upgraded || response.ended() || response.closed()) {
       if (reply instanceof RestResponse.Stream stream) {
         stream
-            .bytes()
+            .window()
+            .source()
             .cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
       }
       return;
@@ -470,12 +471,12 @@ final class RestRequestPipeline {
         headers.forEach(response::putHeader);
         sendBody(context, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);
       }
-      case RestResponse.Stream(_, var bytes, var headers) -> {
+      case RestResponse.Stream(_, var window, var headers) -> {
         headers.forEach(response::putHeader);
         response.putHeader(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
         response.putHeader("Cache-Control", "no-store");
         // A truncated response must not appear complete.
-        ResponseBodyWriter.transfer(bytes, response)
+        ResponseBodyWriter.transfer(window, response)
             .onFailure(cause -> {
               if (!isClientDisconnect(cause)) {
                 LOG.warn(
@@ -483,7 +484,9 @@ final class RestRequestPipeline {
                     TokenRedactor.redact(context.request().path()),
                     KintsugiException.from(cause).text());
               }
-              bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+              window
+                  .source()
+                  .cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
               abort(context.request());
             });
       }
@@ -498,7 +501,7 @@ final class RestRequestPipeline {
       end(context.request(), type, body);
       return;
     }
-    UploadLimiter.SHARED
+    GatewayMemoryLimiter.SHARED
         .runUrgent(
             body.length(),
             () ->

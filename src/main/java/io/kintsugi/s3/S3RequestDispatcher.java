@@ -45,8 +45,8 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.LocalAccessPolicy;
-import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.vertx.core.Future;
@@ -189,11 +189,12 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         .compose(authenticated -> {
           var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
           // Other operations discard their body.
-          long bodyBytes = hasBody(operation) ? UploadLimiter.bufferedBytes(exchange.request()) : 0;
+          long bodyBytes =
+              hasBody(operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
           return UnauthorizedBody.holdDuring(
                   exchange, authorize(exchange, authenticated, operation))
-              .compose(
-                  context -> UploadLimiter.SHARED.run(bodyBytes, () -> route(context, operation)));
+              .compose(context ->
+                  GatewayMemoryLimiter.SHARED.run(bodyBytes, () -> route(context, operation)));
         });
   }
 

@@ -6,7 +6,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
-import io.vertx.core.streams.ReadStream;
 import java.util.List;
 
 /// Writes object data to an HTTP response with at most one write in flight.
@@ -17,12 +16,13 @@ public final class ResponseBodyWriter {
   private ResponseBodyWriter() {}
 
   /// Writes the entire source and ends the response. After a failure the response stays open.
-  public static Future<Void> transfer(ReadStream<Buffer> source, HttpServerResponse response) {
+  public static Future<Void> transfer(DownloadWindow window, HttpServerResponse response) {
+    var source = window.source();
     Promise<Void> transferred = Promise.promise();
     source.exceptionHandler(transferred::tryFail);
     source.endHandler(transferred::tryComplete);
     source.handler(bytes ->
-        write(response, source, List.of(bytes))
+        write(response, window, List.of(bytes))
             .onSuccess(_ -> source.resume())
             .onFailure(transferred::tryFail));
     source.resume();
@@ -32,10 +32,15 @@ public final class ResponseBodyWriter {
   /// Writes the buffers together and releases them. Pauses their source, which the caller resumes
   /// when the result succeeds.
   public static Future<Void> write(
-      HttpServerResponse response, ReadStream<Buffer> source, List<Buffer> buffers) {
-    source.pause();
+      HttpServerResponse response, DownloadWindow window, List<Buffer> buffers) {
+    window.source().pause();
+    var bytes = ZeroCopyBuffers.concatenate(buffers);
+    int lengthBytes = bytes.length();
     return response
-        .write(ZeroCopyBuffers.concatenate(buffers))
-        .onSuccess(_ -> buffers.forEach(BufferLease::release));
+        .write(bytes)
+        .onSuccess(_ -> {
+          buffers.forEach(BufferLease::release);
+          window.onWritten(lengthBytes);
+        });
   }
 }

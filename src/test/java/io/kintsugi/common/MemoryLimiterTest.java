@@ -3,27 +3,12 @@ package io.kintsugi.common;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.SimulatedTime;
-import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 class MemoryLimiterTest {
   private static final long MIB = 1 << 20;
 
-  private final MemoryLimiter limiter =
-      new MemoryLimiter(new SimulatedTime(null), 64 * MIB, 4 * MIB);
-
-  @Test
-  @DisplayName("F2: slow readers of large objects do not starve small requests")
-  void largeRequestsDoNotStarveSmallOnes() {
-    int granted = 0;
-    for (int i = 0; i < 20; i++) {
-      granted += limiter.acquire(15 * MIB / 2).succeeded() ? 1 : 0;
-    }
-    assertThat(granted).isEqualTo(8);
-    for (int i = 0; i < 100; i++) {
-      assertThat(limiter.acquire(4096).succeeded()).as("small request " + i).isTrue();
-    }
-  }
+  private final MemoryLimiter limiter = new MemoryLimiter(new SimulatedTime(null), 64 * MIB);
 
   @Test
   void cancelledWaiterUnblocksTheQueue() {

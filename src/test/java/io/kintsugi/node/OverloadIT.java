@@ -12,7 +12,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
@@ -76,46 +75,32 @@ class OverloadIT {
     assertThat(concurrently(() -> upload(url))).contains(503).isSubsetOf(200, 201, 503);
   }
 
-  @Test
-  void excessDownloadsReceiveSlowDownWhileClientsDoNotRead() throws Exception {
-    var url = presignDownload("stored");
+  /// The clients have tiny receive windows, so that the kernel buffers little.
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void clientsThatDoNotReadAreAllServedAndDoNotStarveOthers(boolean throughS3) throws Exception {
+    var url =
+        throughS3
+            ? presignDownload("stored")
+            : URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=stored");
     var sockets = new ArrayList<Socket>();
     try {
       for (int i = 0; i < CLIENTS; i++) {
-        sockets.add(sendHead("GET", url, 0));
-      }
-      var statuses = new ArrayList<Integer>();
-      for (var socket : sockets) {
-        statuses.add(readStatus(socket));
-      }
-      assertThat(statuses).containsOnly(200, 503);
-    } finally {
-      for (var socket : sockets) {
-        socket.close();
-      }
-    }
-  }
-
-  /// These objects are small enough to leave their streams completely, and together larger than the
-  /// heap. The clients have tiny receive windows, so that the kernel buffers little.
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void unreadResponsesCountTowardsTheBudget(boolean throughS3) throws Exception {
-    s3.put(BUCKET, "medium", Arrays.copyOf(OBJECT, 3 << 20));
-    var url =
-        throughS3
-            ? presignDownload("medium")
-            : URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=medium");
-    var sockets = new ArrayList<Socket>();
-    try {
-      int status = 200;
-      while (status == 200 && sockets.size() < 100) {
         var socket = new Socket();
         sockets.add(socket);
-        socket.setReceiveBufferSize(1024);
-        status = readStatus(sendHead(socket, "GET", url, 0));
+        socket.setReceiveBufferSize(16 * 1024);
+        sendHead(socket, "GET", url, 0);
       }
-      assertThat(status).isEqualTo(503);
+      for (var socket : sockets) {
+        assertThat(readStatus(socket)).isEqualTo(200);
+      }
+
+      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile")))
+          .isEqualTo(200);
+      assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
+      assertThat(node.heapBytes()).isLessThan(200L << 20);
+      assertThat(readBody(sockets.getFirst())).isEqualTo(OBJECT);
+      assertThat(readBody(sockets.getLast())).isEqualTo(OBJECT);
     } finally {
       for (var socket : sockets) {
         socket.close();
@@ -244,6 +229,16 @@ class OverloadIT {
             .formatted(method, target, url.getAuthority(), contentLength);
     socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
     return socket;
+  }
+
+  /// Skips the rest of the head.
+  private static byte[] readBody(Socket socket) throws IOException {
+    var input = socket.getInputStream();
+    var head = new StringBuilder();
+    while (head.indexOf("\r\n\r\n") < 0) {
+      head.append((char) input.readNBytes(1)[0]);
+    }
+    return input.readNBytes(OBJECT.length);
   }
 
   private static int readStatus(Socket socket) throws IOException {

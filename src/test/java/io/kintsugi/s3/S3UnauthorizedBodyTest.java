@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.UploadBudgetProbe;
-import io.kintsugi.web.UploadLimiter;
 import io.vertx.core.Promise;
 import io.vertx.core.eventbus.DeliveryContext;
 import java.io.IOException;
@@ -104,7 +104,7 @@ class S3UnauthorizedBodyTest {
   @Test
   void bodyThatDoesNotFitIsRefusedWithoutEndingOtherTransfers() throws IOException {
     stalled = true;
-    var _ = UploadLimiter.SHARED.runUrgent(budgetBytes - 1000, otherUploads::future);
+    var _ = GatewayMemoryLimiter.SHARED.runUrgent(budgetBytes - 1000, otherUploads::future);
     var client = connect();
     client.send("PUT /stalled/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999\r\n\r\n");
     client.send(new byte[MIB]);

@@ -9,12 +9,14 @@ public final class UploadBudgetProbe {
   private UploadBudgetProbe() {}
 
   public static boolean fits(long bytes) {
-    return UploadLimiter.SHARED.runUrgent(bytes, Future::succeededFuture).succeeded();
+    return GatewayMemoryLimiter.SHARED.runUrgent(bytes, Future::succeededFuture).succeeded();
   }
 
   public static long freeBytes() {
     long free = 0;
-    for (long step = Long.highestOneBit(MemoryBudgets.PROCESS.uploadBytes()); step > 0; step /= 2) {
+    for (long step = Long.highestOneBit(MemoryBudgets.PROCESS.gatewayBytes());
+        step > 0;
+        step /= 2) {
       if (fits(free + step)) {
         free += step;
       }

@@ -170,6 +170,11 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   }
 
   @Override
+  public long creditBytes() {
+    return Math.max(0, creditBytes);
+  }
+
+  @Override
   public boolean writeQueueFull() {
     return !isEnded() && (creditBytes <= 0 || !queue.isEmpty());
   }

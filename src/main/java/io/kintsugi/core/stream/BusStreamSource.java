@@ -2,18 +2,25 @@ package io.kintsugi.core.stream;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
 import io.vertx.core.Handler;
+import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /// The event bus implementation of [ByteStreamSource]. Buffers at most one window plus one frame.
 public final class BusStreamSource extends StreamEndpoint implements ByteStreamSource {
-  private final int windowBytes;
+  private final int initialWindowBytes;
+  private final Promise<Void> closed = Promise.promise();
   private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
+  private int windowBytes;
   private long demand = Long.MAX_VALUE;
   private long nextSequence;
-  private long uncreditedBytes;
+
+  /// The credit that was granted for data that has not reached the handler yet.
+  private long outstandingBytes;
+
   private long bufferedBytes;
   private long peakBufferedBytes;
   private boolean endArrived;
@@ -27,8 +34,10 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     if (windowBytes < 1) {
       throw new IllegalArgumentException("windowBytes must be positive: " + windowBytes);
     }
-    this.windowBytes = windowBytes;
     super(multiplexer, streamId);
+    this.windowBytes = windowBytes;
+    initialWindowBytes = windowBytes;
+    outstandingBytes = windowBytes;
   }
 
   void accept(StreamFrame.Address sender) {
@@ -38,7 +47,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
 
   @Override
   public StreamTicket ticket() {
-    return new StreamTicket(multiplexer.address(), streamId, windowBytes);
+    return new StreamTicket(multiplexer.address(), streamId, initialWindowBytes);
   }
 
   @Override
@@ -116,6 +125,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     if (endArrived && buffered.isEmpty() && !isEnded() && demand > 0 && endHandler != null) {
       finish();
       sendFrame(StreamFrame.Kind.CLOSED, 0);
+      closed.complete();
       endHandler.handle(null);
     }
   }
@@ -125,14 +135,36 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
       demand--;
     }
     bufferedBytes -= bytes.length();
-    uncreditedBytes += bytes.length();
+    outstandingBytes -= bytes.length();
     recordProgress();
-    // Returning credit every half window keeps the sender busy with few frames.
-    if (uncreditedBytes >= (windowBytes + 1) / 2 && !endArrived) {
-      sendFrame(StreamFrame.Kind.CREDIT, uncreditedBytes);
-      uncreditedBytes = 0;
+    if (windowBytes > 0) {
+      grant(windowBytes);
     }
     consumer.handle(bytes);
+  }
+
+  @Override
+  public void setWindow(int newWindowBytes) {
+    windowBytes = newWindowBytes;
+    if (newWindowBytes > 0) {
+      grant(newWindowBytes);
+    }
+  }
+
+  @Override
+  public long grant(int limitBytes) {
+    long missingBytes = limitBytes - outstandingBytes;
+    // Returning credit every half window keeps the sender busy with few frames.
+    if (missingBytes >= (limitBytes + 1) / 2 && hasPeer() && !endArrived && !isEnded()) {
+      outstandingBytes = limitBytes;
+      sendFrame(StreamFrame.Kind.CREDIT, missingBytes);
+    }
+    return endArrived ? bufferedBytes : outstandingBytes;
+  }
+
+  @Override
+  public Future<Void> closed() {
+    return closed.future();
   }
 
   @Override
@@ -153,6 +185,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   void onFailed(KintsugiException cause) {
     buffered.clear();
     bufferedBytes = 0;
+    closed.complete();
     if (exceptionHandler != null) {
       exceptionHandler.handle(cause);
     }

@@ -19,6 +19,10 @@ public interface ByteStreamSink extends WriteStream<Buffer> {
   /// Returns the handle to include in a request so that its handler can accept this stream.
   StreamOffer offer();
 
+  /// Returns how many bytes the receiver accepts now. A larger write is still sent as one frame, so
+  /// a sender that must stay within the window splits it.
+  long creditBytes();
+
   /// Ends the stream with a short text that is known only after the data, such as a checksum.
   Future<Void> endWithTrailer(@Nullable String trailer);
 

@@ -1,6 +1,7 @@
 package io.kintsugi.core.stream;
 
 import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.ReadStream;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,18 @@ public interface ByteStreamSource extends ReadStream<Buffer> {
   /// Returns the text that the sender ended the stream with, or null if it sent none. Call it only
   /// after the end.
   @Nullable String trailer();
+
+  /// Changes the window. With 0, the sender gets further credit only through [#grant]. Credit that
+  /// it already has cannot be taken back.
+  void setWindow(int windowBytes);
+
+  /// Tops up the sender's credit once, as if the window had this size.
+  ///
+  /// @return the most bytes that can now reach the handler without further credit
+  long grant(int windowBytes);
+
+  /// Completes when the stream has ended, whether normally or not.
+  Future<Void> closed();
 
   /// Stops the sender without calling the current handlers again. Has no effect after the stream
   /// has ended.

@@ -1,56 +1,42 @@
 package io.kintsugi.object.read;
 
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import java.util.List;
-import java.util.Set;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
 ///
 /// A long read can outlive the shards that it looked up, because a restripe or a drain replaces
 /// them. After a failure it therefore resumes with the version's current segments, if they differ.
-public final class ObjectDataReader {
+public final class ObjectDataReader implements ContentReader {
   private static final int PREFETCH_STRIPES = 1;
 
   /// The blocks in memory per shard: the current and prefetched stripes, plus one stream window.
   private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 1 + ShardBlockStream.WINDOW_BLOCKS;
 
-  private final ObjectReaderFactory factory;
+  private final ShardContentSource source;
   private final long endOffset;
-  private final ReadPurpose purpose;
-  private final ReadDamageReporter damageReporter;
   private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
   private final ArrayDeque<SegmentReader> openReaders = new ArrayDeque<>();
-  private ObjectEntry entry;
   private long nextOffset;
   private @Nullable SegmentReader current;
   private int nextStripe;
   private boolean closed;
 
-  ObjectDataReader(
-      ObjectReaderFactory factory,
-      ObjectEntry entry,
-      long offset,
-      long lengthBytes,
-      ReadPurpose purpose) {
-    this.factory = factory;
-    this.entry = entry;
-    this.purpose = purpose;
+  ObjectDataReader(ShardContentSource source, long offset, long lengthBytes) {
+    this.source = source;
     nextOffset = offset;
     endOffset = offset + lengthBytes;
-    damageReporter = new ReadDamageReporter(factory.env(), entry.bucket(), entry.key());
-    slices = new ArrayDeque<>(SegmentSlice.split(entry.segments(), offset, lengthBytes));
+    slices = new ArrayDeque<>(source.slices(offset, lengthBytes));
   }
 
   /// Estimates the peak memory use of a read of this length.
@@ -64,16 +50,19 @@ public final class ObjectDataReader {
     return Math.max(k * perShardBytes, 2 * Math.min(shardBytes, StripeLayout.BLOCK_BYTES));
   }
 
-  /// Returns the next verified buffers, or an empty list at the end. Calls must not overlap.
+  @Override
   public Future<List<Buffer>> next() {
     if (closed) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
     }
     prefetch();
-    return prefetched.isEmpty()
+    if (!prefetched.isEmpty()) {
+      return prefetched.remove().map(this::advance).recover(this::resumeIfRelocated);
+    }
+    return nextOffset == endOffset
         ? Future.succeededFuture(List.of())
-        : prefetched.remove().map(this::advance).recover(this::resumeIfRelocated);
+        : source.loadPage(nextOffset).compose(_ -> resume());
   }
 
   private List<Buffer> advance(List<Buffer> buffers) {
@@ -84,51 +73,30 @@ public final class ObjectDataReader {
   }
 
   private Future<List<Buffer>> resumeIfRelocated(Throwable cause) {
-    if (closed || purpose == ReadPurpose.RESTRIPE) {
+    if (closed) {
       return Future.failedFuture(cause);
     }
-    var remaining = new ByteRange(nextOffset, endOffset - 1, null);
-    return factory
-        .find(entry.bucket(), entry.key(), entry.versionId(), remaining)
-        .transform(found ->
-            found.failed() || Set.copyOf(entry.segments()).containsAll(found.result().segments())
-                ? Future.failedFuture(cause)
-                : resume(found.result()));
+    return source
+        .reloadSegments(nextOffset)
+        .otherwise(false)
+        .compose(relocated -> relocated ? resume() : Future.failedFuture(cause));
   }
 
-  private Future<List<Buffer>> resume(ObjectEntry relocated) {
-    openReaders.forEach(SegmentReader::close);
-    openReaders.clear();
-    prefetched.clear();
-    slices.clear();
-    current = null;
-    entry = relocated;
-    slices.addAll(SegmentSlice.split(relocated.segments(), nextOffset, endOffset - nextOffset));
+  /// Continues with the segments that the source has loaded.
+  private Future<List<Buffer>> resume() {
+    discardReadAhead();
+    slices.addAll(source.slices(nextOffset, endOffset - nextOffset));
     return next();
   }
 
-  /// Passes all remaining data to `writer`, one buffer at a time, and then closes this reader.
-  public Future<Void> transferTo(Function<Buffer, Future<Void>> writer) {
-    Promise<Void> done = Promise.promise();
-    transferStripe(writer, done);
-    return done.future().onComplete(_ -> close());
-  }
-
-  /// Uses callbacks between stripes, because one chain of futures would grow with the object size.
-  private void transferStripe(Function<Buffer, Future<Void>> writer, Promise<Void> done) {
-    next()
-        .onFailure(done::fail)
-        .onSuccess(buffers -> {
-          if (buffers.isEmpty()) {
-            done.complete();
-            return;
-          }
-          Future<Void> written = Future.succeededFuture();
-          for (var buffer : buffers) {
-            written = written.compose(_ -> writer.apply(buffer));
-          }
-          written.onFailure(done::fail).onSuccess(_ -> transferStripe(writer, done));
-        });
+  private void discardReadAhead() {
+    openReaders.forEach(SegmentReader::close);
+    openReaders.clear();
+    prefetched.forEach(
+        stripe -> stripe.onSuccess(buffers -> buffers.forEach(BufferLease::release)));
+    prefetched.clear();
+    slices.clear();
+    current = null;
   }
 
   private void prefetch() {
@@ -150,7 +118,7 @@ public final class ObjectDataReader {
     if (slice == null) {
       return null;
     }
-    var nextReader = new SegmentReader(factory, entry, slice, purpose, damageReporter);
+    var nextReader = source.openSegment(slice);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();
@@ -161,12 +129,13 @@ public final class ObjectDataReader {
     return nextReader;
   }
 
-  /// Cancels outstanding reads and reports any damage found.
+  /// Also reports any damage found.
+  @Override
   public void close() {
     if (!closed) {
       closed = true;
-      openReaders.forEach(SegmentReader::close);
-      damageReporter.flush();
+      discardReadAhead();
+      source.reportDamage();
     }
   }
 }

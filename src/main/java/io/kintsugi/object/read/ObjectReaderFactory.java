@@ -29,8 +29,7 @@ public record ObjectReaderFactory(
         .compose(_ -> env.bus().request(CatalogContract.FIND_OBJECT, request));
   }
 
-  public ObjectDataReader open(
-      ObjectEntry entry, long offset, long lengthBytes, ReadPurpose purpose) {
-    return new ObjectDataReader(this, entry, offset, lengthBytes, purpose);
+  public ContentReader open(ObjectEntry entry, long offset, long lengthBytes, ReadPurpose purpose) {
+    return new ShardContentSource(this, entry, purpose).open(offset, lengthBytes);
   }
 }

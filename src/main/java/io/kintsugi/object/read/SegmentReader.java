@@ -18,7 +18,6 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -35,7 +34,7 @@ final class SegmentReader {
   private final ReadPurpose purpose;
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
-  private final List<ShardReplica> replicas = new ArrayList<>();
+  private final List<ShardReplica> replicas;
 
   /// Null unless shards must be verified as a whole before their blocks are used.
   private final @Nullable UntaggedShardSet untaggedShards;
@@ -47,6 +46,7 @@ final class SegmentReader {
       ObjectReaderFactory factory,
       ObjectEntry entry,
       SegmentSlice slice,
+      List<ShardReplica> replicas,
       ReadPurpose purpose,
       ReadDamageReporter damageReporter) {
     this.factory = factory;
@@ -58,7 +58,7 @@ final class SegmentReader {
     lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
     header = ShardHeaders.of(segment, 0);
     range = header.layout().range(slice.offset(), slice.lengthBytes());
-    segment.locations().forEach(location -> replicas.add(new ShardReplica(location)));
+    this.replicas = replicas;
     untaggedShards =
         purpose != ReadPurpose.DOWNLOAD && !header.isTagged() && header.blocks() > 1
             ? new UntaggedShardSet(header.k(), availableReplicasByRank(), this::verifyWholeShard)

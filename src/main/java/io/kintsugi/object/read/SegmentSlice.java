@@ -14,8 +14,7 @@ record SegmentSlice(Segment segment, long offset, long lengthBytes) {
   static List<SegmentSlice> split(List<Segment> segments, long offset, long lengthBytes) {
     var slices = new ArrayList<SegmentSlice>();
     long end = offset + lengthBytes;
-    boolean startsAtFirstSegment = segments.isEmpty() || segments.getFirst().ordinal() == 0;
-    long segmentStart = startsAtFirstSegment ? 0 : segments.getFirst().offset();
+    long segmentStart = startOffset(segments);
     for (var segment : segments) {
       long from = Math.max(offset, segmentStart);
       long to = Math.min(end, segmentStart + segment.sizeBytes());
@@ -32,5 +31,23 @@ record SegmentSlice(Segment segment, long offset, long lengthBytes) {
               .formatted(coveredBytes, lengthBytes, offset));
     }
     return slices;
+  }
+
+  /// Returns how many bytes the segments hold from this offset on, or 0 if it is outside them.
+  static long coveredBytes(List<Segment> segments, long offset) {
+    return offset < startOffset(segments) ? 0 : Math.max(0, endOffset(segments) - offset);
+  }
+
+  static long endOffset(List<Segment> segments) {
+    long end = startOffset(segments);
+    for (var segment : segments) {
+      end += segment.sizeBytes();
+    }
+    return end;
+  }
+
+  private static long startOffset(List<Segment> segments) {
+    boolean startsAtFirstSegment = segments.isEmpty() || segments.getFirst().ordinal() == 0;
+    return startsAtFirstSegment ? 0 : segments.getFirst().offset();
   }
 }

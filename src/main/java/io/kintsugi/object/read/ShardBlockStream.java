@@ -9,6 +9,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
@@ -214,5 +215,8 @@ final class ShardBlockStream {
 
   void close() {
     fail(KintsugiException.of(FailureCode.CANCELLED, "The shard is no longer needed"));
+    bufferedBlocks.values().forEach(BufferLease::release);
+    bufferedBlocks.clear();
+    partialBlock = null;
   }
 }

@@ -17,6 +17,14 @@ final class ShardReplica {
     this.location = location;
   }
 
+  /// Returns a replica for another read, with the failures that this one has seen.
+  ShardReplica withoutStreams() {
+    var copy = new ShardReplica(location);
+    copy.suspect = suspect;
+    copy.failureStatus = failureStatus;
+    return copy;
+  }
+
   ShardLocation location() {
     return location;
   }

@@ -1,6 +1,5 @@
 package io.kintsugi.object.write;
 
-import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -11,6 +10,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.object.encryption.CipherStream;
 import io.kintsugi.object.support.BucketConfigCache;
+import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
@@ -25,13 +25,13 @@ public final class WritePipeline {
   private final SegmentWriterContext context;
   private final WriteSessionManager sessions;
   private final BucketConfigCache buckets;
-  private final MemoryLimiter memoryLimiter;
+  private final TransferMemoryLimiter memoryLimiter;
 
   public WritePipeline(
       SegmentWriterContext context,
       WriteSessionManager sessions,
       BucketConfigCache buckets,
-      MemoryLimiter memoryLimiter) {
+      TransferMemoryLimiter memoryLimiter) {
     this.context = context;
     this.sessions = sessions;
     this.buckets = buckets;

@@ -32,11 +32,11 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.net.URLEncoder;
@@ -141,15 +141,15 @@ public final class ObjectResource {
             return new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info()));
           });
     }
-    var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    bytes.pause();
+    var window = new DownloadWindow(env, httpRequest.http().connection());
+    var bytes = window.source();
     return env.bus()
         .request(
             ObjectContract.GET_OBJECT,
             new GetObject(bucket, key, null, ByteRange.ALL, bytes.ticket()))
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
-        .map(
-            opened -> new RestResponse.Stream(RestResponse.OK, bytes, headers(key, opened.info())));
+        .map(opened ->
+            new RestResponse.Stream(RestResponse.OK, window, headers(key, opened.info())));
   }
 
   /// The stored content type and headers are not used. Content that a browser rendered here would

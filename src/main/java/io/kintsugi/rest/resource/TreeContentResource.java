@@ -18,11 +18,11 @@ import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -70,8 +70,8 @@ public final class TreeContentResource {
           });
     }
     var range = parseRange(httpRequest.header("Range"));
-    var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    bytes.pause();
+    var window = new DownloadWindow(env, httpRequest.http().connection());
+    var bytes = window.source();
     return env.bus()
         .request(TreeContract.READ_ENTRY, new ReadEntry(name, key, range, bytes.ticket()))
         .map(opened -> {
@@ -98,7 +98,7 @@ public final class TreeContentResource {
                     + opened.entry().fingerprint().sizeBytes());
           }
           return new RestResponse.Stream(
-              range.hasBounds() ? PARTIAL_CONTENT : RestResponse.OK, bytes, headers);
+              range.hasBounds() ? PARTIAL_CONTENT : RestResponse.OK, window, headers);
         });
   }
 

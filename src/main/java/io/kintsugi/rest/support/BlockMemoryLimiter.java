@@ -32,7 +32,7 @@ public final class BlockMemoryLimiter {
       RuntimeEnvironment env,
       long budgetBytes,
       BiConsumer<RoutingContext, KintsugiException> rejectHandler) {
-    limiter = new MemoryLimiter(env, budgetBytes, 0);
+    limiter = new MemoryLimiter(env, budgetBytes);
     this.budgetBytes = budgetBytes;
     this.rejectHandler = rejectHandler;
   }

@@ -1,6 +1,6 @@
 package io.kintsugi.rest.support;
 
-import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
 import java.util.Map;
@@ -42,7 +42,7 @@ public sealed interface RestResponse {
   }
 
   /// Streamed binary content. The headers must include `Content-Length`.
-  record Stream(int status, ByteStreamSource bytes, Map<String, String> headers)
+  record Stream(int status, DownloadWindow window, Map<String, String> headers)
       implements RestResponse {
     public Stream {
       headers = Map.copyOf(headers);

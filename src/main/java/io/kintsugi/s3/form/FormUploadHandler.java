@@ -12,7 +12,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.file.Path;
@@ -66,8 +66,8 @@ public final class FormUploadHandler {
             UnauthorizedBody.holdDuring(
                 exchange, authorize(exchange, form, form.toPutRequest(post), hostBucket)))
         .compose(upload ->
-            UploadLimiter.SHARED.run(
-                UploadLimiter.bufferedBytes(exchange.request()),
+            GatewayMemoryLimiter.SHARED.run(
+                GatewayMemoryLimiter.bufferedBytes(exchange.request()),
                 () -> reader.readFile(upload.size()).compose(_ -> store(upload, spool))))
         .andThen(_ -> spool.close());
   }

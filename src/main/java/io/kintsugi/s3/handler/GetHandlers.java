@@ -11,8 +11,6 @@ import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.ByteStreamSource;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.http.ResponseBodyStreamer;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ChecksumHeaders;
@@ -27,6 +25,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -236,26 +235,23 @@ public final class GetHandlers {
 
   private Future<Void> open(S3RequestContext context, ReadPlan plan, int attempt) {
     var exchange = context.exchange();
-    var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    source.pause();
+    var customerKey = EncryptionHeaders.customerKey(context.head());
+    var window = new DownloadWindow(env, exchange.request().connection());
+    var source = window.source();
     exchange.onDisconnect(() ->
         source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
     var get = plan.get();
     var range = plan.range();
     var request =
         new ObjectContract.GetObject(
-            get.bucket(),
-            get.key(),
-            get.versionId(),
-            range,
-            source.ticket(),
-            EncryptionHeaders.customerKey(context.head()));
-    return objectSource
-        .open(exchange, request)
+            get.bucket(), get.key(), get.versionId(), range, source.ticket(), customerKey);
+    // Starting from a future ensures that a thrown exception also cancels the stream.
+    return Future.succeededFuture()
+        .compose(_ -> objectSource.open(exchange, request))
         .compose(opened -> {
           var version = plan.expectedVersionId();
           if (version == null || version.equals(opened.versionId())) {
-            sendBody(context, plan, opened, source);
+            sendBody(context, plan, opened, window);
             return Future.<Void>succeededFuture();
           }
           source.cancel(
@@ -271,12 +267,14 @@ public final class GetHandlers {
       S3RequestContext context,
       ReadPlan plan,
       ObjectContract.ObjectOpened opened,
-      ByteStreamSource source) {
+      DownloadWindow window) {
     var exchange = context.exchange();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, opened.publicId());
     var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
     if (result != ReadPreconditions.Result.PROCEED) {
-      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
+      window
+          .source()
+          .cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
       respondToUnmetCondition(context, result, opened.info());
       return;
     }
@@ -289,7 +287,7 @@ public final class GetHandlers {
       headers.put("x-kintsugi-cached-at", HttpHeaderFormat.formatDate(opened.cachedAt()));
     }
     new ResponseBodyStreamer(
-            exchange, source, plan.range().hasBounds() ? 206 : 200, headers, slice.lengthBytes())
+            exchange, window, plan.range().hasBounds() ? 206 : 200, headers, slice.lengthBytes())
         .start();
   }
 

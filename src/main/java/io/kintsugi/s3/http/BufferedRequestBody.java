@@ -4,7 +4,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.XmlElement;
-import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.function.Function;
@@ -82,7 +82,7 @@ public final class BufferedRequestBody implements RequestBodyPump.Target {
             context.exchange().idleTimeout().plusSeconds(length / MIN_BYTES_PER_SECOND),
             () -> pump.stop(S3GatewayException.of(S3ErrorCode.REQUEST_TIMEOUT)));
     // The buffer doubles as it grows, and is copied once.
-    return UploadLimiter.SHARED
+    return GatewayMemoryLimiter.SHARED
         .run(3 * length, () -> pump.run().compose(_ -> consumer.apply(body.content.getBytes())))
         .andThen(_ -> deadline.cancel());
   }

@@ -3,6 +3,7 @@ package io.kintsugi.s3.http;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.web.DownloadWindow;
 import io.kintsugi.web.ResponseBodyWriter;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ public final class ResponseBodyStreamer {
   private static final int MAX_BATCH_BYTES = 512 * 1024;
 
   private final S3Exchange exchange;
+  private final DownloadWindow window;
   private final ByteStreamSource source;
   private final int status;
   private final Map<String, String> headers;
@@ -29,12 +31,13 @@ public final class ResponseBodyStreamer {
 
   public ResponseBodyStreamer(
       S3Exchange exchange,
-      ByteStreamSource source,
+      DownloadWindow window,
       int status,
       Map<String, String> headers,
       long lengthBytes) {
     this.exchange = exchange;
-    this.source = source;
+    this.window = window;
+    source = window.source();
     this.status = status;
     this.headers = headers;
     this.lengthBytes = lengthBytes;
@@ -86,7 +89,7 @@ public final class ResponseBodyStreamer {
     batch = new ArrayList<>();
     batchBytes = 0;
     exchange.idleTracker().restart();
-    ResponseBodyWriter.write(exchange.response(), source, buffers)
+    ResponseBodyWriter.write(exchange.response(), window, buffers)
         .onSuccess(_ -> {
           exchange.idleTracker().suspend();
           source.resume();

@@ -11,8 +11,8 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.RequestClient;
-import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ChannelAccess;
 import io.kintsugi.web.connection.ConnectionIdleTracker;
@@ -115,7 +115,8 @@ public final class S3Exchange {
   }
 
   public FailedLoginThrottle.Attempt loginAttempt() {
-    return new FailedLoginThrottle.Attempt("s3", client, UploadLimiter.bufferedBytes(request));
+    return new FailedLoginThrottle.Attempt(
+        "s3", client, GatewayMemoryLimiter.bufferedBytes(request));
   }
 
   public HttpServerResponse response() {

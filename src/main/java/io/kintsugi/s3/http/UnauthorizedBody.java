@@ -2,7 +2,7 @@ package io.kintsugi.s3.http;
 
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
-import io.kintsugi.web.UploadLimiter;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.function.LongConsumer;
@@ -17,7 +17,7 @@ public final class UnauthorizedBody {
   /// Returns the result of `lookup`, or fails with SlowDown as soon as the body does not fit. That
   /// failure is not reported as contention, so it cannot end the transfers of other clients.
   public static <T> Future<T> holdDuring(S3Exchange exchange, Future<T> lookup) {
-    if (lookup.isComplete() || UploadLimiter.bufferedBytes(exchange.request()) == 0) {
+    if (lookup.isComplete() || GatewayMemoryLimiter.bufferedBytes(exchange.request()) == 0) {
       return lookup;
     }
     var body = new UnauthorizedBody();
@@ -26,7 +26,7 @@ public final class UnauthorizedBody {
     LongConsumer onReceived =
         bytes -> {
           body.heldBytes += bytes;
-          if (!UploadLimiter.SHARED.addUnauthorized(bytes)) {
+          if (!GatewayMemoryLimiter.SHARED.addUnauthorized(bytes)) {
             result.tryFail(S3GatewayException.of(S3ErrorCode.SLOW_DOWN));
           }
         };
@@ -36,7 +36,7 @@ public final class UnauthorizedBody {
         .future()
         .andThen(_ -> {
           gate.release(onReceived);
-          UploadLimiter.SHARED.releaseUnauthorized(body.heldBytes);
+          GatewayMemoryLimiter.SHARED.releaseUnauthorized(body.heldBytes);
         });
   }
 }

@@ -16,10 +16,10 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.TrustedProxies;
-import io.kintsugi.web.UploadLimiter;
 import io.kintsugi.web.auth.FailedLoginThrottle.Attempt;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
@@ -92,7 +92,7 @@ public final class TokenAuthenticator {
         .recover(cause ->
             throttle(
                 new Attempt(
-                    "rest", proxies.clientOf(request), UploadLimiter.bufferedBytes(request)),
+                    "rest", proxies.clientOf(request), GatewayMemoryLimiter.bufferedBytes(request)),
                 cause));
   }
 

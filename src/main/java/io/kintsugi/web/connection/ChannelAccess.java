@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.http.HttpRequestDecoder;
@@ -59,6 +60,14 @@ public final class ChannelAccess {
       var _ = base.channelHandlerContext().close();
     } else {
       connection.close();
+    }
+  }
+
+  /// Stops the kernel from growing the send buffer of the socket.
+  public static void limitSendBuffer(HttpConnection connection, int sizeBytes) {
+    var channel = channel(connection);
+    if (channel.isOpen()) {
+      channel.config().setOption(ChannelOption.SO_SNDBUF, sizeBytes);
     }
   }
 

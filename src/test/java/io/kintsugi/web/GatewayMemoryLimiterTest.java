@@ -4,14 +4,47 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.util.ArrayList;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-class UploadLimiterTest {
+class GatewayMemoryLimiterTest {
   private static final long MIB = 1 << 20;
 
-  private final UploadLimiter limiter = new UploadLimiter(8 * MIB);
+  private final GatewayMemoryLimiter limiter = new GatewayMemoryLimiter(8 * MIB);
+
+  @Test
+  void transfersThatNeverReturnTheirLoansLeaveAMinimumForEveryConnection() {
+    var budgets = new MemoryBudgets(256 << 20);
+    var memory = new GatewayMemoryLimiter(budgets.gatewayBytes());
+    var buffers = new ArrayList<GatewayMemoryLimiter.TransferBuffer>();
+
+    for (int i = 0; i < budgets.maxConnections() / 2; i++) {
+      buffers.add(memory.openTransfer());
+      buffers.getLast().resize(buffers.getLast().allowedBytes());
+    }
+
+    assertThat(memory.usedBytes()).isLessThanOrEqualTo(budgets.gatewayBytes());
+    buffers.forEach(GatewayMemoryLimiter.TransferBuffer::close);
+    assertThat(memory.usedBytes()).isZero();
+    assertThat(memory.transferCount()).isZero();
+  }
+
+  @Test
+  void busyTransfersConvergeOnEqualLoans() {
+    var memory = new GatewayMemoryLimiter(48 << 20);
+    var buffers = Stream.generate(memory::openTransfer).limit(13).toList();
+
+    for (int round = 0; round < 30; round++) {
+      buffers.forEach(buffer -> buffer.resize(buffer.allowedBytes()));
+    }
+
+    assertThat(buffers)
+        .allSatisfy(buffer -> assertThat(buffer.allowedBytes()).isBetween(1_000_000L, 1_150_000L));
+  }
 
   @Test
   void rejectsLargeUploadsButAdmitsSmallOnesWhenOnlyTheReserveIsLeft() {

@@ -1,0 +1,282 @@
+package io.kintsugi.object.support;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Shares the memory of one `object` instance among its reads and writes. Confined to its context.
+///
+/// A permit covers data in flight, not a request. A download that waits for its client marks its
+/// permit as idle, and loses it when somebody else needs the memory. Writes cannot give memory
+/// back, so they never get the last eighth. Both queues therefore keep moving whatever the clients
+/// do.
+public final class TransferMemoryLimiter {
+  /// How long a permit must be idle before it is revoked. A fast client is back sooner.
+  private static final Duration REVOKE_AFTER = Duration.ofMillis(20);
+
+  /// Reading ahead is optional, so it takes memory only from downloads that are clearly slow.
+  private static final Duration REVOKE_FOR_READ_AHEAD_AFTER = Duration.ofMillis(250);
+
+  /// How long a download may go on reading ahead while others wait.
+  private static final Duration READ_AHEAD_TURN = Duration.ofMillis(100);
+
+  private static final int BRIEF_RESERVE_DIVISOR = 8;
+  private static final int SMALL_WRITE_DIVISOR = 64;
+
+  public enum Use {
+    /// A few blocks of a download, or a small write. It may use the whole budget.
+    BRIEF,
+    /// The read-ahead of a download. It is granted only while nobody waits.
+    READ_AHEAD,
+    /// A write, which keeps its memory until it ends.
+    WRITE
+  }
+
+  private final RuntimeEnvironment env;
+  private final long budgetBytes;
+  private final long briefReserveBytes;
+  private final long[] usedBytes = new long[Use.values().length];
+  private final FairQueue<Waiter> briefQueue = new FairQueue<>();
+  private final FairQueue<Waiter> writeQueue = new FairQueue<>();
+
+  /// The longest idle comes first.
+  private final LinkedHashSet<Permit> idle = new LinkedHashSet<>();
+
+  private long revocations;
+  private boolean admitting;
+  private boolean retryScheduled;
+
+  public TransferMemoryLimiter(RuntimeEnvironment env, long budgetBytes) {
+    this.env = env;
+    this.budgetBytes = budgetBytes;
+    briefReserveBytes = budgetBytes / BRIEF_RESERVE_DIVISOR;
+  }
+
+  /// Returns the use under which a write of this cost waits.
+  public Use useOfWrite(long costBytes) {
+    return costBytes <= budgetBytes / SMALL_WRITE_DIVISOR ? Use.BRIEF : Use.WRITE;
+  }
+
+  /// Returns a permit if one is available without waiting or overtaking, and otherwise null.
+  public @Nullable Permit tryAcquire(Use use, long costBytes) {
+    if (hasWaitersForMemory() || (use == Use.WRITE && writeQueue.size() > 0)) {
+      return null;
+    }
+    return tryGrant(use, costBytes);
+  }
+
+  /// Waits for a permit. Owners take turns.
+  ///
+  /// @param maxWait after this time the result fails with UNAVAILABLE and the reason SLOW_DOWN
+  public Acquisition acquire(Use use, long costBytes, String owner, Duration maxWait) {
+    var permit = tryAcquire(use, costBytes);
+    if (permit != null) {
+      return new Acquisition(Future.succeededFuture(permit), () -> {});
+    }
+    var queue = use == Use.BRIEF ? briefQueue : writeQueue;
+    var waiter = new Waiter(use, costBytes, Promise.promise());
+    Consumer<KintsugiException> withdraw =
+        reason -> {
+          if (queue.remove(owner, waiter)) {
+            waiter.granted().fail(reason);
+            admitWaiting();
+          }
+        };
+    queue.add(owner, waiter);
+    var timer = env.after(maxWait, () -> withdraw.accept(slowDown()));
+    admitWaiting();
+    return new Acquisition(
+        waiter.granted().future().onComplete(_ -> timer.cancel()),
+        () ->
+            withdraw.accept(KintsugiException.of(FailureCode.CANCELLED, "The transfer has ended")));
+  }
+
+  /// @param cancel fails `permit` with CANCELLED if it is still awaited
+  public record Acquisition(Future<Permit> permit, Runnable cancel) {}
+
+  private record Waiter(Use use, long costBytes, Promise<Permit> granted) {}
+
+  private static KintsugiException slowDown() {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE,
+        "The memory budget for transfers is exhausted. Reduce the request rate.",
+        FailureReason.SLOW_DOWN);
+  }
+
+  /// A write that waits for other writes does not count, because free memory would not help it.
+  private boolean hasWaitersForMemory() {
+    return briefQueue.size() > 0 || nextWrite() != null;
+  }
+
+  /// Returns the write whose turn it is, unless the writes have used up their share.
+  private @Nullable Waiter nextWrite() {
+    var waiter = writeQueue.peek();
+    return waiter != null && isWithinShare(waiter.use(), waiter.costBytes()) ? waiter : null;
+  }
+
+  private boolean isWithinShare(Use use, long costBytes) {
+    return switch (use) {
+      case BRIEF, READ_AHEAD -> true;
+      case WRITE -> used(Use.WRITE) + charge(use, costBytes) <= budgetBytes - briefReserveBytes;
+    };
+  }
+
+  /// A write that is larger than the share of all writes is charged that share, and runs alone.
+  private long charge(Use use, long costBytes) {
+    return use == Use.WRITE ? Math.min(costBytes, budgetBytes - briefReserveBytes) : costBytes;
+  }
+
+  private boolean fits(Use use, long chargedBytes) {
+    return switch (use) {
+      // One always runs, even if it is larger than the reserve.
+      case BRIEF -> usedBytes() + chargedBytes <= budgetBytes || used(Use.BRIEF) == 0;
+      case READ_AHEAD -> usedBytes() + chargedBytes <= budgetBytes - briefReserveBytes;
+      case WRITE -> usedBytes() + chargedBytes <= budgetBytes;
+    };
+  }
+
+  /// Revokes idle permits as needed. Returns null if that is not enough.
+  private @Nullable Permit tryGrant(Use use, long costBytes) {
+    if (!isWithinShare(use, costBytes)) {
+      return null;
+    }
+    long chargedBytes = charge(use, costBytes);
+    var minIdleTime = use == Use.READ_AHEAD ? REVOKE_FOR_READ_AHEAD_AFTER : REVOKE_AFTER;
+    while (!fits(use, chargedBytes)) {
+      if (idle.isEmpty() || env.nanos() - idle.getFirst().idleSinceNanos < minIdleTime.toNanos()) {
+        return null;
+      }
+      idle.getFirst().revoke();
+    }
+    return new Permit(use, chargedBytes);
+  }
+
+  private void admitWaiting() {
+    // A transfer that is admitted may acquire or release at once.
+    if (admitting) {
+      return;
+    }
+    admitting = true;
+    try {
+      boolean admitted = true;
+      while (admitted) {
+        admitted = admitNext();
+      }
+    } finally {
+      admitting = false;
+    }
+    if (hasWaitersForMemory() && !retryScheduled) {
+      retryScheduled = true;
+      env.after(
+          REVOKE_AFTER,
+          () -> {
+            retryScheduled = false;
+            admitWaiting();
+          });
+    }
+  }
+
+  /// While a write waits for memory, brief uses get only their reserve. They would otherwise take
+  /// every byte as soon as it is free.
+  private boolean admitNext() {
+    if (nextWrite() == null) {
+      return admit(briefQueue);
+    }
+    return admit(writeQueue) || (used(Use.BRIEF) < briefReserveBytes && admit(briefQueue));
+  }
+
+  private boolean admit(FairQueue<Waiter> queue) {
+    var waiter = queue.peek();
+    var permit = waiter == null ? null : tryGrant(waiter.use(), waiter.costBytes());
+    if (waiter == null || permit == null) {
+      return false;
+    }
+    queue.removeFirst();
+    waiter.granted().complete(permit);
+    return true;
+  }
+
+  private long used(Use use) {
+    return usedBytes[use.ordinal()];
+  }
+
+  public long usedBytes() {
+    long totalBytes = 0;
+    for (long bytes : usedBytes) {
+      totalBytes += bytes;
+    }
+    return totalBytes;
+  }
+
+  public int waitingCount() {
+    return briefQueue.size() + writeQueue.size();
+  }
+
+  public long revocationCount() {
+    return revocations;
+  }
+
+  /// A memory reservation. Releasing it is idempotent.
+  public final class Permit {
+    private final Use use;
+    private final long grantedNanos = env.nanos();
+    private long heldBytes;
+    private long idleSinceNanos;
+    private Runnable onRevoked = () -> {};
+
+    private Permit(Use use, long bytes) {
+      this.use = use;
+      setHeldBytes(bytes);
+    }
+
+    private void setHeldBytes(long bytes) {
+      usedBytes[use.ordinal()] += bytes - heldBytes;
+      heldBytes = bytes;
+    }
+
+    /// Allows the limiter to take the permit back until [#markBusy] is called.
+    ///
+    /// @param dropData frees the memory; it must not call the limiter
+    public void markIdle(Runnable dropData) {
+      onRevoked = dropData;
+      idleSinceNanos = env.nanos();
+      idle.addLast(this);
+    }
+
+    public void markBusy() {
+      idle.remove(this);
+    }
+
+    /// Returns whether the holder should stop reading ahead, because others are waiting.
+    public boolean isTurnOver() {
+      return use == Use.READ_AHEAD
+          && hasWaitersForMemory()
+          && env.nanos() - grantedNanos > READ_AHEAD_TURN.toNanos();
+    }
+
+    private void revoke() {
+      revocations++;
+      markBusy();
+      setHeldBytes(0);
+      onRevoked.run();
+    }
+
+    /// Releases what exceeds this size.
+    public void shrinkTo(long bytes) {
+      setHeldBytes(Math.min(heldBytes, bytes));
+      admitWaiting();
+    }
+
+    public void release() {
+      markBusy();
+      shrinkTo(0);
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package io.kintsugi.web;
+
+import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.format.StripeLayout;
+import io.kintsugi.web.connection.ChannelAccess;
+import io.vertx.core.http.HttpConnection;
+
+/// The stream that feeds one HTTP response, with a window that follows the speed of the client.
+///
+/// The window is about what the client has taken in the last 100 ms, as far as the
+/// [GatewayMemoryLimiter] lends it. Credit is granted only for data that the socket has accepted,
+/// so the window is all that a download holds in the gateway: 32 KiB for a slow client.
+public final class DownloadWindow {
+  /// Windows are whole blocks or eighths of one, so that the sender rarely has to split a block.
+  private static final int BLOCK_BYTES = StripeLayout.PAYLOAD_BYTES;
+
+  private static final int MIN_BYTES = BLOCK_BYTES / 8;
+  private static final int MAX_BYTES = 8 * BLOCK_BYTES;
+
+  /// An object of 1 MiB needs no further credit.
+  private static final int INITIAL_BYTES = 5 * BLOCK_BYTES;
+
+  private static final double DECAY_NANOS = 1e8;
+
+  /// Linux doubles this value.
+  private static final int CROWDED_SEND_BUFFER_BYTES = 128 * 1024;
+
+  private final RuntimeEnvironment env;
+  private final HttpConnection connection;
+  private final GatewayMemoryLimiter.TransferBuffer memory;
+  private final ByteStreamSource source;
+
+  /// The bytes written so far, weighted by how recent they are.
+  private double recentBytes = INITIAL_BYTES;
+
+  private long updatedNanos;
+  private long writtenBytes;
+  private boolean sendBufferLimited;
+
+  /// Opens a paused stream, which the caller must read to its end or cancel. Throws UNAVAILABLE
+  /// with the reason SLOW_DOWN if the gateways have no memory left.
+  public DownloadWindow(RuntimeEnvironment env, HttpConnection connection) {
+    this.env = env;
+    this.connection = connection;
+    memory = GatewayMemoryLimiter.SHARED.openTransfer();
+    updatedNanos = env.nanos();
+    int initialBytes = windowBytes();
+    memory.resize(initialBytes);
+    source = env.streams().listen(initialBytes);
+    source.setWindow(0);
+    source.pause();
+    source.closed().onComplete(_ -> memory.close());
+  }
+
+  public ByteStreamSource source() {
+    return source;
+  }
+
+  /// Grants new credit. Call it when the socket has accepted all data that was delivered.
+  void onWritten(int bytes) {
+    long nowNanos = env.nanos();
+    recentBytes = (recentBytes + bytes) * Math.exp((updatedNanos - nowNanos) / DECAY_NANOS);
+    updatedNanos = nowNanos;
+    writtenBytes += bytes;
+    memory.resize(source.grant(windowBytes()));
+    limitSendBufferIfCrowded();
+  }
+
+  private int windowBytes() {
+    int bytes =
+        Math.clamp(Math.min((long) recentBytes, memory.allowedBytes()), MIN_BYTES, MAX_BYTES);
+    return bytes - bytes % (bytes < BLOCK_BYTES ? MIN_BYTES : BLOCK_BYTES);
+  }
+
+  /// The limit lasts as long as the connection, so small responses do not set it.
+  private void limitSendBufferIfCrowded() {
+    if (!sendBufferLimited
+        && writtenBytes > CROWDED_SEND_BUFFER_BYTES
+        && GatewayMemoryLimiter.SHARED.transferCount()
+            > MemoryBudgets.PROCESS.maxAutoTunedSockets()) {
+      sendBufferLimited = true;
+      ChannelAccess.limitSendBuffer(connection, CROWDED_SEND_BUFFER_BYTES);
+    }
+  }
+}

@@ -1,0 +1,135 @@
+package io.kintsugi.object.support;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
+import io.kintsugi.object.support.TransferMemoryLimiter.Use;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+class TransferMemoryLimiterTest {
+  private static final long MIB = 1 << 20;
+  private static final Duration MAX_WAIT = Duration.ofSeconds(20);
+
+  private final SimulatedTime time = new SimulatedTime(null);
+  private final TransferMemoryLimiter limiter = new TransferMemoryLimiter(time, 64 * MIB);
+
+  private Future<Permit> acquire(Use use, long mebibytes) {
+    return limiter.acquire(use, mebibytes * MIB, "", MAX_WAIT).permit();
+  }
+
+  @Test
+  @DisplayName("F2: large writes do not starve downloads and small requests")
+  void writesLeaveAReserve() {
+    int granted = 0;
+    for (int i = 0; i < 20; i++) {
+      granted += acquire(Use.WRITE, 8).succeeded() ? 1 : 0;
+    }
+
+    assertThat(granted).isEqualTo(7);
+    for (int i = 0; i < 8; i++) {
+      assertThat(acquire(Use.BRIEF, 1).succeeded()).as("request " + i).isTrue();
+    }
+    assertThat(acquire(Use.BRIEF, 1).isComplete()).isFalse();
+  }
+
+  @Test
+  void longestIdlePermitIsRevokedForAWaiter() {
+    var revoked = new ArrayList<String>();
+    var first = acquire(Use.BRIEF, 30).result();
+    var second = acquire(Use.BRIEF, 30).result();
+    second.markIdle(() -> revoked.add("second"));
+    first.markIdle(() -> revoked.add("first"));
+
+    var waiter = acquire(Use.BRIEF, 30);
+    assertThat(waiter.isComplete()).isFalse();
+    time.advance(Duration.ofMillis(20));
+
+    assertThat(waiter.succeeded()).isTrue();
+    assertThat(revoked).containsExactly("second");
+    assertThat(limiter.usedBytes()).isEqualTo(60 * MIB);
+  }
+
+  @Test
+  void permitThatIsBusyAgainIsKeptAndTheWaiterTimesOut() {
+    var permit = acquire(Use.BRIEF, 60).result();
+    permit.markIdle(() -> {});
+    permit.markBusy();
+
+    var waiter = acquire(Use.BRIEF, 30);
+    time.advance(MAX_WAIT);
+
+    assertThat(KintsugiException.from(waiter.cause()).is(FailureReason.SLOW_DOWN)).isTrue();
+    assertThat(limiter.waitingCount()).isZero();
+  }
+
+  @Test
+  void readAheadEndsItsTurnOnlyWhileOthersWait() {
+    var readAhead = Objects.requireNonNull(limiter.tryAcquire(Use.READ_AHEAD, 50 * MIB));
+    acquire(Use.BRIEF, 1);
+    time.advance(Duration.ofSeconds(1));
+    assertThat(readAhead.isTurnOver()).isFalse();
+
+    var waiter = limiter.acquire(Use.BRIEF, 20 * MIB, "", MAX_WAIT);
+    assertThat(readAhead.isTurnOver()).isTrue();
+    assertThat(limiter.tryAcquire(Use.READ_AHEAD, MIB)).isNull();
+
+    waiter.cancel().run();
+    assertThat(readAhead.isTurnOver()).isFalse();
+  }
+
+  @Test
+  void streamOfBriefUsesDoesNotStarveAWrite() {
+    var running = new ArrayDeque<Future<Permit>>();
+    for (int i = 0; i < 200; i++) {
+      running.add(acquire(Use.BRIEF, 2));
+    }
+    var write = acquire(Use.WRITE, 16);
+
+    for (int i = 0; i < 8; i++) {
+      running.remove().result().release();
+    }
+
+    assertThat(write.succeeded()).isTrue();
+  }
+
+  @Test
+  void writeLargerThanTheBudgetRunsAlone() {
+    var large = acquire(Use.WRITE, 100);
+    var next = acquire(Use.WRITE, 2);
+    assertThat(next.isComplete()).isFalse();
+    assertThat(acquire(Use.BRIEF, 2).succeeded()).isTrue();
+
+    large.result().release();
+
+    assertThat(next.succeeded()).isTrue();
+  }
+
+  @Test
+  void ownersTakeTurns() {
+    var order = new ArrayList<String>();
+    var blocker = acquire(Use.BRIEF, 64).result();
+    for (var owner : List.of("a", "a", "a", "a", "b", "b", "c")) {
+      limiter
+          .acquire(Use.BRIEF, 64 * MIB, owner, MAX_WAIT)
+          .permit()
+          .onSuccess(permit -> {
+            order.add(owner);
+            permit.release();
+          });
+    }
+
+    blocker.release();
+
+    assertThat(order).containsExactly("a", "b", "c", "a", "b", "a", "a");
+  }
+}
