@@ -647,7 +647,9 @@ public final class KintsugiNode {
                       : null)
               .put("keyExisted", storeGuard.keyExisted())
               .put("foundingDoubt", storeGuard.findFoundingDoubt());
-      case "object", "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
+      case "object" ->
+          json.put("keyFile", keyFile(config).toString()).put("spoolDirectory", spoolDirectory());
+      case "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
       case "member" -> json.put("startedAt", Instant.now().toString());
       case "rest" ->
           json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
@@ -670,9 +672,13 @@ public final class KintsugiNode {
     }
   }
 
+  private String spoolDirectory() {
+    return config.dataDir().resolve("spool").toString();
+  }
+
   private void addS3Config(JsonObject json) {
     json.put("hosts", new JsonArray(config.hosts())).put("port", config.s3Port());
-    json.put("spoolDirectory", config.dataDir().resolve("spool").toString());
+    json.put("spoolDirectory", spoolDirectory());
     json.put("domain", config.s3Protocol().domain())
         .put("signatureV2", config.s3Protocol().signatureV2())
         .put("behindTlsProxy", config.s3Protocol().behindTlsProxy());

@@ -384,7 +384,7 @@ class ArchitectureTest {
   void onlyProcessWideResourcesUseSharedData() {
     assertThat(SharedStateFinder.findSharedDataUsers(CODE))
         .as("users of Vert.x shared data; send a bus message instead (ADR 15)")
-        .containsExactlyInAnyOrder("ClusterRouter", "FormSpoolSpace", "HttpServerRegistry");
+        .containsExactlyInAnyOrder("ClusterRouter", "HttpServerRegistry", "SpoolSpace");
   }
 
   @Test

@@ -32,6 +32,7 @@ import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
 import io.kintsugi.object.write.WriteJob;
 import io.kintsugi.object.write.WriteJobFactory;
+import io.kintsugi.object.write.WriteMemory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
 import java.util.HashSet;
@@ -285,7 +286,15 @@ final class CopyObjectHandler {
     }
 
     @Override
-    public Future<Void> writeTo(ObjectDataWriter writer) {
+    public Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory) {
+      return memory
+          .reserve()
+          .compose(_ -> checkCallerWaiting())
+          .compose(_ -> writer.open())
+          .compose(_ -> copyTo(writer));
+    }
+
+    private Future<Void> copyTo(ObjectDataWriter writer) {
       return source
           .open(range.offset(), range.lengthBytes())
           .transferTo(bytes ->

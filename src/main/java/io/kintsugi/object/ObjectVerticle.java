@@ -2,6 +2,7 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.spool.SpoolFile;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,11 +21,13 @@ import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
 import io.kintsugi.object.write.SegmentWriterContext;
 import io.kintsugi.object.write.SlowShardMonitor;
+import io.kintsugi.object.write.UploadReceiver;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
+import java.nio.file.Path;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +38,8 @@ import org.jspecify.annotations.Nullable;
 /// - `keyFile`: the file that contains the cluster key.
 /// - `streamBudgetBytes`: the memory budget per instance. By default all instances share a quarter
 ///   of the heap.
+/// - `spoolDirectory`: where uploads are staged while memory is short.
+/// - `stagedSegmentBytes`: the size of the segments of a staged object, a multiple of 256 KiB.
 /// - `packs`: false to store every shard in its own file.
 /// - `verifyLocalTags`: false to let downloads skip the block tags of shards on local origins.
 public final class ObjectVerticle extends VerticleBase {
@@ -103,7 +108,7 @@ public final class ObjectVerticle extends VerticleBase {
     var load = new ForegroundLoadReporter(env);
     load.start();
     var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
-    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
+    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging());
     var copyHandler =
         new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
@@ -125,6 +130,14 @@ public final class ObjectVerticle extends VerticleBase {
       ClusterKey key, ObjectContract.CreateDataKey request) {
     var dataKey = DataKey.generate(key, request.encryption(), request.bucket(), request.key());
     return Future.succeededFuture(new ObjectContract.WrappedDataKey(dataKey.wrapped()));
+  }
+
+  private UploadReceiver.Staging staging() {
+    var directory =
+        Path.of(config().getString("spoolDirectory", System.getProperty("java.io.tmpdir")));
+    return new UploadReceiver.Staging(
+        () -> new SpoolFile(vertx, directory),
+        config().getLong("stagedSegmentBytes", UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES));
   }
 
   private long budgetBytes() {

@@ -8,30 +8,27 @@ import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
+import io.kintsugi.object.write.UploadReceiver;
 import io.kintsugi.object.write.WriteJobFactory;
+import io.kintsugi.object.write.WriteMemory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Stores objects and parts from streamed request bodies. A body gets no credit until its first
-/// segment is ready for writing.
+/// Stores objects and parts from streamed request bodies.
 final class PutObjectHandler {
   private final RuntimeEnvironment env;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
   private final ObjectCommitter committer;
+  private final UploadReceiver.Staging staging;
 
   /// The bodies whose callers still wait for a response.
   private final Set<StreamOffer> activeBodies = new HashSet<>();
@@ -40,7 +37,9 @@ final class PutObjectHandler {
       RuntimeEnvironment env,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
-      ObjectCommitter committer) {
+      ObjectCommitter committer,
+      UploadReceiver.Staging staging) {
+    this.staging = staging;
     this.env = env;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
@@ -124,27 +123,9 @@ final class PutObjectHandler {
     }
 
     @Override
-    public Future<Void> writeTo(ObjectDataWriter writer) {
-      var body = env.streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
-      Promise<Void> ended = Promise.promise();
-      body.exceptionHandler(ended::tryFail);
-      body.endHandler(_ -> {
-        trailer = body.trailer();
-        ended.tryComplete();
-      });
-      body.handler(bytes -> onData(bytes, body, writer, ended));
-      return ended.future().onFailure(cause -> body.cancel(KintsugiException.from(cause)));
-    }
-
-    /// Pauses the body while the writer is busy, which also defers the end of the stream.
-    private void onData(
-        Buffer bytes, ByteStreamSource body, ObjectDataWriter writer, Promise<Void> ended) {
-      var ready = writer.write(bytes);
-      if (ready.succeeded()) {
-        return;
-      }
-      body.pause();
-      ready.onSuccess(_ -> body.resume()).onFailure(ended::tryFail);
+    public Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory) {
+      var receiver = new UploadReceiver(env, staging, offer, writer, memory);
+      return receiver.run().onSuccess(_ -> trailer = receiver.trailer());
     }
   }
 }

@@ -53,6 +53,7 @@ import io.kintsugi.object.write.WriteFallback;
 import io.kintsugi.object.write.WriteLayoutDecision;
 import io.kintsugi.object.write.WriteMemory;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -72,6 +73,9 @@ final class RestripeHandler {
 
   /// Restriping never degrades the layout, because the result would have to be rewritten again.
   private static final String REFUSE = "refuse";
+
+  /// On a busy node the task is tried again later.
+  private static final Duration MAX_MEMORY_WAIT = Duration.ofSeconds(2);
 
   private final SegmentWriterContext context;
   private final ObjectReaderFactory readers;
@@ -227,8 +231,10 @@ final class RestripeHandler {
     int shards = plan.write().layout().shards();
     long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
     long readBytes = ObjectDataReader.memoryBytes(source, request.segment().sizeBytes());
-    return WriteMemory.reserve(context.env(), memoryLimiter, bufferBytes + readBytes)
-        .compose(permit ->
+    var memory = new WriteMemory(memoryLimiter, bufferBytes + readBytes, "");
+    return memory
+        .reserve(MAX_MEMORY_WAIT)
+        .compose(_ ->
             sessions
                 .acquire()
                 .compose(session -> {
@@ -241,7 +247,7 @@ final class RestripeHandler {
                       .onFailure(_ -> reservation.release())
                       .compose(segment -> swap(request, segment, reservation));
                 })
-                .onComplete(_ -> permit.release()));
+                .onComplete(_ -> memory.close()));
   }
 
   /// Presents the segment as a single-segment object for the reader.

@@ -22,6 +22,7 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.ResponseBodyWriter;
 import io.kintsugi.web.StalledRequestLimiter;
+import io.kintsugi.web.UploadBuffering;
 import io.kintsugi.web.auth.TokenRedactor;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.MonitoredRequest;
@@ -43,6 +44,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -202,18 +204,26 @@ final class RestRequestPipeline {
   void reserveBody(RoutingContext context, RestRoute.BodyType bodyType) {
     long sizeBytes = Math.min(declaredLength(context.request()), bodyType.limitBytes());
     MonitoredRequest monitored = requireNonNull(context.get(MONITORED_KEY));
-    boolean streamed = bodyType == RestRoute.BodyType.STREAM;
-    GatewayMemoryLimiter.SHARED
-        .run(
-            streamed ? Math.min(sizeBytes, GatewayMemoryLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
-            () -> {
-              var ended = Promise.<Void>promise();
-              RestRequest.onFinished(context, ended::tryComplete);
-              monitored.onBodyReserved(streamed ? Long.MAX_VALUE : sizeBytes);
-              context.next();
-              return ended.future();
-            })
-        .onFailure(cause -> rejectBeforeBody(context, KintsugiException.from(cause)));
+    boolean streamed = bodyType.isStreamed();
+    Supplier<Future<Void>> proceed =
+        () -> {
+          var ended = Promise.<Void>promise();
+          RestRequest.onFinished(context, ended::tryComplete);
+          monitored.onBodyReserved(streamed ? Long.MAX_VALUE : sizeBytes);
+          context.next();
+          return ended.future();
+        };
+    var reserved =
+        bodyType == RestRoute.BodyType.OBJECT
+            ? UploadBuffering.run(
+                context.request(),
+                connections.trackerOf(context.request().connection()),
+                body -> context.put(RestRequest.THROTTLED_BODY_KEY, body),
+                proceed)
+            : GatewayMemoryLimiter.SHARED.run(
+                streamed ? Math.min(sizeBytes, GatewayMemoryLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
+                proceed);
+    reserved.onFailure(cause -> rejectBeforeBody(context, KintsugiException.from(cause)));
   }
 
   /// Returns `Long.MAX_VALUE` if the request may have a body of unknown length.
@@ -292,7 +302,7 @@ final class RestRequestPipeline {
       return;
     }
     request.setReauthorization(() -> recheckStreamedAccess(context, operation, request));
-    if (route.bodyType() == RestRoute.BodyType.STREAM && accessControl.isAudited(operation)) {
+    if (route.bodyType().isStreamed() && accessControl.isAudited(operation)) {
       holdBody(context);
     }
     var handled =
@@ -309,7 +319,7 @@ final class RestRequestPipeline {
   }
 
   private void failDispatch(RoutingContext context, RestRoute route, ErrorResponse response) {
-    if (route.bodyType() == RestRoute.BodyType.STREAM && !context.request().isEnded()) {
+    if (route.bodyType().isStreamed() && !context.request().isEnded()) {
       failAndClose(context, response);
     } else {
       fail(context, response);

@@ -214,7 +214,7 @@ public final class RestVerticle extends VerticleBase {
           if (route.bodyType() == RestRoute.BodyType.BYTES) {
             stages.addHandler(memoryLimiter::admit);
           }
-          if (route.bodyType() != RestRoute.BodyType.STREAM) {
+          if (!route.bodyType().isStreamed()) {
             stages.addHandler(context -> pipeline.readBody(context, operation, route.bodyType()));
             stages.addHandler(context -> pipeline.recheckAccess(context, operation));
           }

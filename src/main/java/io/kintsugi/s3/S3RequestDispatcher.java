@@ -47,12 +47,14 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.UploadBuffering;
 import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Authenticates S3 requests, parses and authorizes their operation and routes them to a handler.
@@ -188,14 +190,28 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     return UnauthorizedBody.holdDuring(exchange, login)
         .compose(authenticated -> {
           var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
-          // Other operations discard their body.
-          long bodyBytes =
-              hasBody(operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
           return UnauthorizedBody.holdDuring(
                   exchange, authorize(exchange, authenticated, operation))
-              .compose(context ->
-                  GatewayMemoryLimiter.SHARED.run(bodyBytes, () -> route(context, operation)));
+              .compose(
+                  context -> withBodyMemory(exchange, operation, () -> route(context, operation)));
         });
+  }
+
+  /// Only the `object` verticle can take a body with little memory. A tree cannot.
+  @Override
+  public Future<Void> withBodyMemory(
+      S3Exchange exchange, S3Operation operation, Supplier<Future<Void>> work) {
+    var bucket = operation.bucket();
+    if ((operation instanceof S3Operation.PutObject || operation instanceof S3Operation.UploadPart)
+        && bucket != null
+        && !federatedBuckets.contains(bucket)) {
+      return UploadBuffering.run(
+          exchange.request(), exchange.idleTracker(), exchange::throttleBody, work);
+    }
+    // Other operations discard their body.
+    long bodyBytes =
+        hasBody(operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
+    return GatewayMemoryLimiter.SHARED.run(bodyBytes, work);
   }
 
   @Override

@@ -140,11 +140,26 @@ public final class GatewayMemoryLimiter {
 
     /// Returns the size to which the buffer may grow now, or should shrink.
     public long allowedBytes() {
-      long lendableBytes =
+      return MIN_TRANSFER_BYTES + lendableBytes() / LOAN_SHARE_DIVISOR;
+    }
+
+    /// Grows to this size or not at all. It may take twice the usual share, because it cannot make
+    /// do with less.
+    public boolean tryResize(long sizeBytes) {
+      boolean fits = sizeBytes <= MIN_TRANSFER_BYTES + 2 * lendableBytes() / LOAN_SHARE_DIVISOR;
+      if (fits) {
+        resize(sizeBytes);
+      }
+      return fits;
+    }
+
+    /// Returns what the other transfers have left to borrow.
+    private long lendableBytes() {
+      long freeBytes =
           Math.min(
               budgetBytes / LOAN_DIVISOR - loanedBytes.get(),
               budgetBytes - budgetBytes / SMALL_RESERVE_DIVISOR - usedBytes.get());
-      return MIN_TRANSFER_BYTES + Math.max(0, lendableBytes + loanBytes) / LOAN_SHARE_DIVISOR;
+      return Math.max(0, freeBytes + loanBytes);
     }
 
     public void resize(long sizeBytes) {

@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
@@ -19,17 +20,18 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Sends a node with a small heap many times more data than it can hold. The node must reject the
-/// excess with 503 and keep running.
+/// Sends a node with a small heap many times more data than it can hold. The node must serve every
+/// client and keep running.
 class OverloadIT {
   private static final String BUCKET = "overload";
   private static final int CLIENTS = 600;
+  private static final int UPLOADS = 200;
+  private static final int UPLOAD_BYTES = 1 << 20;
   private static final int IDLE_CLIENTS = 5_000;
   private static final int TIMEOUT_MILLIS = 120_000;
   private static final byte[] OBJECT = NodeS3Client.randomBytes(1, 8 << 20);
@@ -63,26 +65,50 @@ class OverloadIT {
         });
   }
 
-  @Test
-  void excessS3UploadsReceiveSlowDown() throws Exception {
-    var url = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "uploaded");
-    assertThat(concurrently(() -> upload(url))).containsOnly(200, 503);
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void uploadsBeyondTheBudgetAreAllStored(boolean throughS3) throws Exception {
+    var key = "uploaded-" + throughS3;
+    var url = throughS3 ? RawPutRequest.presignUrl(node.s3Url(), BUCKET, key) : restUrl(key);
+
+    assertThat(concurrently(() -> upload(url, UPLOAD_BYTES))).isSubsetOf(200, 201);
+
+    assertThat(s3.get(BUCKET, key)).isEqualTo(Arrays.copyOf(OBJECT, UPLOAD_BYTES));
   }
 
+  /// The upload is large enough to be staged in two segments.
   @Test
-  void excessRestUploadsReceiveSlowDown() throws Exception {
-    var url = URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=uploaded");
-    assertThat(concurrently(() -> upload(url))).contains(503).isSubsetOf(200, 201, 503);
+  void stalledUploadsDoNotStarveOthers() throws Exception {
+    var url = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "stalled");
+    var large = NodeS3Client.randomBytes(2, 33 << 20);
+    var sockets = new ArrayList<Socket>();
+    try {
+      for (int i = 0; i < CLIENTS; i++) {
+        sockets.add(sendHead("PUT", url, OBJECT.length));
+        sockets.getLast().getOutputStream().write(OBJECT, 0, 20_000);
+      }
+
+      try (var socket =
+          sendHead("PUT", RawPutRequest.presignUrl(node.s3Url(), BUCKET, "large"), large.length)) {
+        socket.getOutputStream().write(large);
+        assertThat(readStatus(socket)).isEqualTo(200);
+      }
+      assertThat(s3.get(BUCKET, "large")).isEqualTo(large);
+      assertThat(node.heapBytes()).isLessThan(200L << 20);
+      sockets.getLast().getOutputStream().write(OBJECT, 20_000, OBJECT.length - 20_000);
+      assertThat(readStatus(sockets.getLast())).isEqualTo(200);
+    } finally {
+      for (var socket : sockets) {
+        socket.close();
+      }
+    }
   }
 
   /// The clients have tiny receive windows, so that the kernel buffers little.
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void clientsThatDoNotReadAreAllServedAndDoNotStarveOthers(boolean throughS3) throws Exception {
-    var url =
-        throughS3
-            ? presignDownload("stored")
-            : URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=stored");
+    var url = throughS3 ? presignDownload("stored") : restUrl("stored");
     var sockets = new ArrayList<Socket>();
     try {
       for (int i = 0; i < CLIENTS; i++) {
@@ -95,7 +121,7 @@ class OverloadIT {
         assertThat(readStatus(socket)).isEqualTo(200);
       }
 
-      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile")))
+      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile"), OBJECT.length))
           .isEqualTo(200);
       assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
       assertThat(node.heapBytes()).isLessThan(200L << 20);
@@ -122,7 +148,7 @@ class OverloadIT {
         }
       }
       // The SDK would reuse an idle connection, which the node is entitled to close.
-      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile")))
+      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile"), OBJECT.length))
           .isEqualTo(200);
       assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
       assertThat(node.heapBytes()).isLessThan(200L << 20);
@@ -133,47 +159,8 @@ class OverloadIT {
     }
   }
 
-  /// The clients stay connected and, in an upload, send a byte now and then. They occupy all
-  /// memory, and must lose it well before the idle timeout of 60 seconds.
-  @ParameterizedTest
-  @ValueSource(strings = {"PUT", "GET"})
-  @Tag("long")
-  void slowTransfersYieldTheirMemory(String method) throws Exception {
-    var upload = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "slow");
-    var sockets = new ArrayList<Socket>();
-    try {
-      for (int i = 0; i < 100; i++) {
-        sockets.add(
-            method.equals("PUT")
-                ? sendHead(method, upload, OBJECT.length)
-                : sendHead(method, presignDownload("stored"), 0));
-      }
-      var statuses = new ArrayList<Integer>();
-      await()
-          .atMost(Duration.ofSeconds(45))
-          .pollDelay(Duration.ofSeconds(1))
-          .pollInterval(Duration.ofMillis(500))
-          .until(() -> {
-            if (method.equals("PUT")) {
-              sockets.forEach(OverloadIT::sendByte);
-            }
-            statuses.add(upload(upload));
-            return statuses.getLast() == 200;
-          });
-      assertThat(statuses).containsOnly(503, 200);
-    } finally {
-      for (var socket : sockets) {
-        socket.close();
-      }
-    }
-  }
-
-  private static void sendByte(Socket socket) {
-    try {
-      socket.getOutputStream().write(0);
-    } catch (IOException expected) {
-      // The node has rejected this client.
-    }
+  private static URI restUrl(String key) {
+    return URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=" + key);
   }
 
   private static URI presignDownload(String key) throws Exception {
@@ -191,7 +178,7 @@ class OverloadIT {
     try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
       var statuses = new ArrayList<Integer>();
       for (var result :
-          clients.invokeAll(IntStream.range(0, CLIENTS).mapToObj(_ -> request).toList())) {
+          clients.invokeAll(IntStream.range(0, UPLOADS).mapToObj(_ -> request).toList())) {
         statuses.add(result.get());
       }
       return statuses;
@@ -199,17 +186,17 @@ class OverloadIT {
   }
 
   /// Sends the body without waiting for 100 Continue, and reads the response at the same time.
-  private static int upload(URI url) throws IOException {
-    try (var socket = sendHead("PUT", url, OBJECT.length)) {
+  private static int upload(URI url, int sizeBytes) throws IOException {
+    try (var socket = sendHead("PUT", url, sizeBytes)) {
       var output = socket.getOutputStream();
-      Thread.ofVirtual().start(() -> sendBody(output));
+      Thread.ofVirtual().start(() -> sendBody(output, sizeBytes));
       return readStatus(socket);
     }
   }
 
-  private static void sendBody(OutputStream output) {
+  private static void sendBody(OutputStream output, int sizeBytes) {
     try {
-      output.write(OBJECT);
+      output.write(OBJECT, 0, sizeBytes);
     } catch (IOException expected) {
       // The connection is closed once the response has arrived.
     }

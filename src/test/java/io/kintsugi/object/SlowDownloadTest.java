@@ -14,12 +14,14 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Runs many more downloads than the memory budget could hold at once. All of them stall, and then
 /// read on through a window that is smaller than a block.
+@Tag("slow")
 class SlowDownloadTest extends ObjectTestBase {
   private static final int CLIENTS = 12;
   private static final long BUDGET_BYTES = 6_000_000;

@@ -147,7 +147,7 @@ public final class CipherLayout {
   }
 
   /// The inverse of [#storedBytes(long)].
-  static long plaintextBytes(long storedBytes) {
+  public static long plaintextBytes(long storedBytes) {
     return storedBytes - HEADER_BYTES - Math.ceilDiv(storedBytes, CHUNK_BYTES) * TAG_BYTES;
   }
 

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// The event bus implementation of [ByteStreamSource]. Buffers at most one window plus one frame.
 public final class BusStreamSource extends StreamEndpoint implements ByteStreamSource {
   private final int initialWindowBytes;
+  private final Promise<Void> senderEnded = Promise.promise();
   private final Promise<Void> closed = Promise.promise();
   private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
   private int windowBytes;
@@ -83,6 +84,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
           endArrived = true;
           trailer = frame.data().length() == 0 ? null : frame.data().toString();
           deliver();
+          senderEnded.complete();
         }
       }
       default ->
@@ -160,6 +162,11 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
       sendFrame(StreamFrame.Kind.CREDIT, missingBytes);
     }
     return endArrived ? bufferedBytes : outstandingBytes;
+  }
+
+  @Override
+  public Future<Void> senderEnded() {
+    return senderEnded.future();
   }
 
   @Override

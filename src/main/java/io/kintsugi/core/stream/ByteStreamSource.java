@@ -31,6 +31,9 @@ public interface ByteStreamSource extends ReadStream<Buffer> {
   /// @return the most bytes that can now reach the handler without further credit
   long grant(int windowBytes);
 
+  /// Completes when the sender has ended the stream, even if it is paused or has no end handler.
+  Future<Void> senderEnded();
+
   /// Completes when the stream has ended, whether normally or not.
   Future<Void> closed();
 

@@ -75,6 +75,11 @@ public abstract sealed class CipherStream permits EncryptingStream, DecryptingSt
     return whenWritable();
   }
 
+  /// Completes when the output has accepted all complete batches.
+  public final Future<Void> whenDrained() {
+    return tail;
+  }
+
   /// Completes when the output has accepted everything.
   public final Future<Void> finish() {
     if (!remaining.isEmpty() && inputBytes(nextBatch()) == 0) {

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A permit covers data in flight, not a request. A download that waits for its client marks its
 /// permit as idle, and loses it when somebody else needs the memory. Writes cannot give memory
-/// back, so they never get the last eighth. Both queues therefore keep moving whatever the clients
-/// do.
+/// back, so they never get the last eighth, and those that a client can stall not the last quarter.
+/// Downloads and staged uploads therefore keep moving whatever the clients do.
 public final class TransferMemoryLimiter {
   /// How long a permit must be idle before it is revoked. A fast client is back sooner.
   private static final Duration REVOKE_AFTER = Duration.ofMillis(20);
@@ -27,6 +27,9 @@ public final class TransferMemoryLimiter {
   /// How long a download may go on reading ahead while others wait.
   private static final Duration READ_AHEAD_TURN = Duration.ofMillis(100);
 
+  /// Client writes count as moving for this long after a large one has been admitted.
+  private static final Duration CLIENT_WRITE_TURNOVER = Duration.ofSeconds(2);
+
   private static final int BRIEF_RESERVE_DIVISOR = 8;
   private static final int SMALL_WRITE_DIVISOR = 64;
 
@@ -35,8 +38,10 @@ public final class TransferMemoryLimiter {
     BRIEF,
     /// The read-ahead of a download. It is granted only while nobody waits.
     READ_AHEAD,
-    /// A write, which keeps its memory until it ends.
-    WRITE
+    /// A write whose data is at hand: a staged upload, a copy or a restripe.
+    WRITE,
+    /// An upload that keeps its memory for as long as its client takes.
+    CLIENT_WRITE
   }
 
   private final RuntimeEnvironment env;
@@ -45,10 +50,12 @@ public final class TransferMemoryLimiter {
   private final long[] usedBytes = new long[Use.values().length];
   private final FairQueue<Waiter> briefQueue = new FairQueue<>();
   private final FairQueue<Waiter> writeQueue = new FairQueue<>();
+  private final FairQueue<Waiter> clientWriteQueue = new FairQueue<>();
 
   /// The longest idle comes first.
   private final LinkedHashSet<Permit> idle = new LinkedHashSet<>();
 
+  private long lastClientWriteNanos;
   private long revocations;
   private boolean admitting;
   private boolean retryScheduled;
@@ -61,15 +68,29 @@ public final class TransferMemoryLimiter {
 
   /// Returns the use under which a write of this cost waits.
   public Use useOfWrite(long costBytes) {
-    return costBytes <= budgetBytes / SMALL_WRITE_DIVISOR ? Use.BRIEF : Use.WRITE;
+    return isSmall(costBytes) ? Use.BRIEF : Use.WRITE;
+  }
+
+  private boolean isSmall(long costBytes) {
+    return costBytes <= budgetBytes / SMALL_WRITE_DIVISOR;
+  }
+
+  /// Returns false if slow clients hold the memory for client writes.
+  public boolean areClientWritesMoving() {
+    return used(Use.CLIENT_WRITE) == 0
+        || env.nanos() - lastClientWriteNanos < CLIENT_WRITE_TURNOVER.toNanos();
   }
 
   /// Returns a permit if one is available without waiting or overtaking, and otherwise null.
   public @Nullable Permit tryAcquire(Use use, long costBytes) {
-    if (hasWaitersForMemory() || (use == Use.WRITE && writeQueue.size() > 0)) {
-      return null;
-    }
-    return tryGrant(use, costBytes);
+    boolean behindWrites =
+        switch (use) {
+          case BRIEF, READ_AHEAD -> false;
+          case WRITE -> writeQueue.size() > 0;
+          case CLIENT_WRITE ->
+              !isSmall(costBytes) && writeQueue.size() + clientWriteQueue.size() > 0;
+        };
+    return behindWrites || hasWaitersForMemory() ? null : tryGrant(use, costBytes);
   }
 
   /// Waits for a permit. Owners take turns.
@@ -80,7 +101,15 @@ public final class TransferMemoryLimiter {
     if (permit != null) {
       return new Acquisition(Future.succeededFuture(permit), () -> {});
     }
-    var queue = use == Use.BRIEF ? briefQueue : writeQueue;
+    if (maxWait.isZero()) {
+      return new Acquisition(Future.failedFuture(slowDown()), () -> {});
+    }
+    var queue =
+        switch (use) {
+          case BRIEF, READ_AHEAD -> briefQueue;
+          case WRITE -> writeQueue;
+          case CLIENT_WRITE -> clientWriteQueue;
+        };
     var waiter = new Waiter(use, costBytes, Promise.promise());
     Consumer<KintsugiException> withdraw =
         reason -> {
@@ -117,20 +146,43 @@ public final class TransferMemoryLimiter {
 
   /// Returns the write whose turn it is, unless the writes have used up their share.
   private @Nullable Waiter nextWrite() {
-    var waiter = writeQueue.peek();
+    var waiter = nextWriteQueue().peek();
     return waiter != null && isWithinShare(waiter.use(), waiter.costBytes()) ? waiter : null;
   }
 
+  /// Staged uploads go first, because their clients are waiting for the response.
+  private FairQueue<Waiter> nextWriteQueue() {
+    return writeQueue.size() > 0 ? writeQueue : clientWriteQueue;
+  }
+
   private boolean isWithinShare(Use use, long costBytes) {
+    long chargedBytes = charge(use, costBytes);
+    boolean writesFit =
+        used(Use.WRITE) + used(Use.CLIENT_WRITE) + chargedBytes <= writeShareBytes();
     return switch (use) {
       case BRIEF, READ_AHEAD -> true;
-      case WRITE -> used(Use.WRITE) + charge(use, costBytes) <= budgetBytes - briefReserveBytes;
+      case WRITE -> writesFit;
+      case CLIENT_WRITE ->
+          writesFit && used(Use.CLIENT_WRITE) + chargedBytes <= clientShareBytes(costBytes);
     };
   }
 
-  /// A write that is larger than the share of all writes is charged that share, and runs alone.
+  private long writeShareBytes() {
+    return budgetBytes - briefReserveBytes;
+  }
+
+  /// Small uploads may go a little further, so that large ones do not force them to be staged.
+  private long clientShareBytes(long costBytes) {
+    return writeShareBytes() - (isSmall(costBytes) ? briefReserveBytes / 2 : briefReserveBytes);
+  }
+
+  /// A write that is larger than all it can ever get is charged that much, and so runs alone.
   private long charge(Use use, long costBytes) {
-    return use == Use.WRITE ? Math.min(costBytes, budgetBytes - briefReserveBytes) : costBytes;
+    return switch (use) {
+      case BRIEF, READ_AHEAD -> costBytes;
+      case WRITE -> Math.min(costBytes, writeShareBytes() - used(Use.CLIENT_WRITE));
+      case CLIENT_WRITE -> Math.min(costBytes, clientShareBytes(costBytes));
+    };
   }
 
   private boolean fits(Use use, long chargedBytes) {
@@ -138,7 +190,7 @@ public final class TransferMemoryLimiter {
       // One always runs, even if it is larger than the reserve.
       case BRIEF -> usedBytes() + chargedBytes <= budgetBytes || used(Use.BRIEF) == 0;
       case READ_AHEAD -> usedBytes() + chargedBytes <= budgetBytes - briefReserveBytes;
-      case WRITE -> usedBytes() + chargedBytes <= budgetBytes;
+      case WRITE, CLIENT_WRITE -> usedBytes() + chargedBytes <= budgetBytes;
     };
   }
 
@@ -154,6 +206,9 @@ public final class TransferMemoryLimiter {
         return null;
       }
       idle.getFirst().revoke();
+    }
+    if (use == Use.CLIENT_WRITE && !isSmall(costBytes)) {
+      lastClientWriteNanos = env.nanos();
     }
     return new Permit(use, chargedBytes);
   }
@@ -189,7 +244,7 @@ public final class TransferMemoryLimiter {
     if (nextWrite() == null) {
       return admit(briefQueue);
     }
-    return admit(writeQueue) || (used(Use.BRIEF) < briefReserveBytes && admit(briefQueue));
+    return admit(nextWriteQueue()) || (used(Use.BRIEF) < briefReserveBytes && admit(briefQueue));
   }
 
   private boolean admit(FairQueue<Waiter> queue) {
@@ -216,7 +271,7 @@ public final class TransferMemoryLimiter {
   }
 
   public int waitingCount() {
-    return briefQueue.size() + writeQueue.size();
+    return briefQueue.size() + writeQueue.size() + clientWriteQueue.size();
   }
 
   public long revocationCount() {

@@ -2,6 +2,7 @@ package io.kintsugi.object.write;
 
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.encryption.CipherLayout;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
@@ -33,6 +34,7 @@ public final class ObjectDataWriter {
   private @Nullable SegmentSink segment;
   private @Nullable KintsugiException failure;
   private long offset;
+  private long suspendOffset;
   private long receivedBytes;
 
   /// The written segments and the ETag, which is a hex MD5.
@@ -73,15 +75,47 @@ public final class ObjectDataWriter {
     etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
   }
 
-  /// Completes when the first segment is ready for data.
-  Future<Void> open() {
-    return openSegment(versionId);
+  /// Completes when the writer is ready for the rest of the body. The caller must have reserved its
+  /// memory.
+  public Future<Void> open() {
+    return openFor(job.storedBytes() - offset);
+  }
+
+  /// Like [#open], but only for this many stored bytes, after which the caller must [#suspend].
+  Future<Void> openFor(long storedBytes) {
+    suspendOffset = offset + storedBytes;
+    return openSegment(segments.isEmpty() ? versionId : session.nextWriteId());
+  }
+
+  /// Returns how much of the body is still to be written.
+  long remainingBytes() {
+    return job.sizeBytes() - receivedBytes;
+  }
+
+  /// Returns how much of the body can be written before the next [#suspend]. That is all of it for
+  /// a part, which is always a single segment.
+  ///
+  /// @param storedBytes a multiple of the block size, so that it ends a batch of the encryption
+  long bodyBytesOf(long storedBytes) {
+    if (job.isPart() || offset + storedBytes >= job.storedBytes()) {
+      return remainingBytes();
+    }
+    return encryptor == null
+        ? storedBytes
+        : CipherLayout.plaintextBytes(offset + storedBytes) - receivedBytes;
+  }
+
+  /// Completes the current segment. The writer then holds no data until it is opened again.
+  Future<Void> suspend() {
+    var drained = encryptor == null ? Future.<Void>succeededFuture() : encryptor.whenDrained();
+    return drained.compose(_ -> segment == null ? Future.failedFuture(notOpen()) : seal(segment));
   }
 
   private Future<Void> openSegment(WriteId writeId) {
     try {
       requireSession();
-      long sizeBytes = job.segmentBytes(offset, context.config().maxSegmentBytes());
+      long maxBytes = Math.min(context.config().maxSegmentBytes(), suspendOffset - offset);
+      long sizeBytes = job.segmentBytes(offset, maxBytes);
       var redundancy = RedundancyPolicy.of(bucket);
       var draft = draftManifest(writeId, sizeBytes, redundancy.geometry(sizeBytes));
       if (sizeBytes <= context.config().maxPackedBytes()) {
@@ -127,7 +161,7 @@ public final class ObjectDataWriter {
   public Future<Void> write(Buffer bytes) {
     receivedBytes += bytes.length();
     if (receivedBytes > job.sizeBytes()) {
-      return Future.failedFuture(wrongSize("The body is longer than its declared size"));
+      return Future.failedFuture(bodyTooLong());
     }
     if (!session.isValid(context.env().nanos())) {
       return Future.failedFuture(sessionLost());
@@ -152,12 +186,17 @@ public final class ObjectDataWriter {
   }
 
   private Future<Void> nextSegment(SegmentSink full) {
+    return seal(full).compose(_ -> openSegment(session.nextWriteId()));
+  }
+
+  private Future<Void> seal(SegmentSink full) {
     return full.finish(null, null)
-        .compose(finished -> {
+        .map(finished -> {
           requireSession();
           segments.add(finished);
           offset += finished.sizeBytes();
-          return openSegment(session.nextWriteId());
+          segment = null;
+          return null;
         });
   }
 
@@ -224,6 +263,10 @@ public final class ObjectDataWriter {
         FailureCode.UNAVAILABLE,
         "The write session expired. Retry the request.",
         FailureReason.SESSION);
+  }
+
+  static KintsugiException bodyTooLong() {
+    return wrongSize("The body is longer than its declared size");
   }
 
   private static KintsugiException wrongSize(String text) {

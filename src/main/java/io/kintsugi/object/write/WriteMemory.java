@@ -1,58 +1,90 @@
 package io.kintsugi.object.write;
 
-import io.kintsugi.core.RetryPolicy;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.object.support.TransferMemoryLimiter;
+import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
+import io.kintsugi.object.support.TransferMemoryLimiter.Use;
 import io.vertx.core.Future;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
-/// The memory reservation of one write.
+/// The memory of one write, which it can reserve and release several times.
 public final class WriteMemory {
-  private static final Duration MAX_WAIT = Duration.ofSeconds(2);
+  /// A write that needs no more from its client gets its turn, however long the queue is. This
+  /// limit is that of its stream.
+  private static final Duration MAX_WAIT = Duration.ofMinutes(10);
 
-  private final RuntimeEnvironment env;
+  /// The wait of a write whose request is about to time out.
+  private static final Duration MAX_EXTENSION_WAIT = Duration.ofSeconds(20);
+
   private final TransferMemoryLimiter limiter;
-  private final long baseBytes;
-  private TransferMemoryLimiter.Permit permit;
-  private boolean released;
+  private final long costBytes;
+  private final String owner;
+  private TransferMemoryLimiter.@Nullable Acquisition acquisition;
+  private boolean closed;
 
-  private WriteMemory(
-      RuntimeEnvironment env,
-      TransferMemoryLimiter limiter,
-      long baseBytes,
-      TransferMemoryLimiter.Permit permit) {
-    this.env = env;
+  /// @param owner whose turn the write takes when it has to wait
+  public WriteMemory(TransferMemoryLimiter limiter, long costBytes, String owner) {
     this.limiter = limiter;
-    this.baseBytes = baseBytes;
-    this.permit = permit;
+    this.costBytes = costBytes;
+    this.owner = owner;
   }
 
-  public static Future<WriteMemory> reserve(
-      RuntimeEnvironment env, TransferMemoryLimiter limiter, long bytes) {
-    return acquire(limiter, bytes).map(permit -> new WriteMemory(env, limiter, bytes, permit));
+  /// Reserves memory for data that is at hand.
+  public Future<Void> reserve() {
+    return reserve(MAX_WAIT);
   }
 
-  private static Future<TransferMemoryLimiter.Permit> acquire(
-      TransferMemoryLimiter limiter, long bytes) {
-    return limiter.acquire(limiter.useOfWrite(bytes), bytes, "", MAX_WAIT).permit();
+  public Future<Void> reserve(Duration maxWait) {
+    return acquire(limiter.useOfWrite(costBytes), costBytes, maxWait);
+  }
+
+  /// Reserves memory for data that a client has yet to send.
+  Future<Void> reserveForClient(Duration maxWait) {
+    return acquire(Use.CLIENT_WRITE, costBytes, maxWait);
+  }
+
+  /// Returns whether [#reserveForClient] is likely to succeed after a short wait.
+  boolean isWorthWaitingForClient() {
+    return limiter.useOfWrite(costBytes) == Use.WRITE && limiter.areClientWritesMoving();
   }
 
   /// Enlarges the reservation while the write has no data in flight. It is given up first, because
   /// the writes that waited for one origin may hold the whole budget and all need more at once.
   Future<Void> extend(long extraBytes) {
-    permit.release();
-    return RetryPolicy.run(env, RetryPolicy.DELAYS, () -> acquire(limiter, baseBytes + extraBytes))
-        .onSuccess(larger -> {
-          permit = larger;
-          if (released) {
-            larger.release();
-          }
-        })
-        .mapEmpty();
+    release();
+    return acquire(Use.WRITE, costBytes + extraBytes, MAX_EXTENSION_WAIT);
   }
 
-  public void release() {
-    released = true;
-    permit.release();
+  private Future<Void> acquire(Use use, long bytes, Duration maxWait) {
+    if (closed) {
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CANCELLED, "The write has ended"));
+    }
+    acquisition = limiter.acquire(use, bytes, owner, maxWait);
+    return acquisition.permit().mapEmpty();
+  }
+
+  /// Fails a reservation that is still waiting.
+  void cancelWait() {
+    if (acquisition != null) {
+      acquisition.cancel().run();
+    }
+  }
+
+  void release() {
+    var released = acquisition;
+    acquisition = null;
+    if (released != null) {
+      released.cancel().run();
+      released.permit().onSuccess(Permit::release);
+    }
+  }
+
+  /// Releases the memory for good.
+  public void close() {
+    closed = true;
+    release();
   }
 }

@@ -12,7 +12,6 @@ import io.kintsugi.object.encryption.CipherStream;
 import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.vertx.core.Future;
-import java.util.function.Function;
 
 /// Runs the steps common to all writes: acquire a session, check the quota, reserve memory, select
 /// origins, transfer the data and commit.
@@ -40,8 +39,8 @@ public final class WritePipeline {
 
   /// Supplies the data of a write and commits it.
   public interface Body<A> {
-    /// Completes when the writer has accepted all data.
-    Future<Void> writeTo(ObjectDataWriter writer);
+    /// Reserves the memory, opens the writer and completes when it has accepted all data.
+    Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory);
 
     /// Commits the write, and releases the reservation only if the outcome is known.
     Future<A> commit(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
@@ -66,8 +65,7 @@ public final class WritePipeline {
     return buckets
         .get(job.bucket())
         .compose(bucket -> checkQuota(job, bucket).map(bucket))
-        .compose(
-            bucket -> writeWithPermit(job, body, bucket, writer -> send(body, writer), reservation))
+        .compose(bucket -> send(job, body, bucket, reservation))
         .onFailure(_ -> reservation.release())
         .compose(result -> body.commit(result, reservation));
   }
@@ -93,28 +91,16 @@ public final class WritePipeline {
         : context.env().bus().request(CatalogContract.CHECK_QUOTA, request);
   }
 
-  private <A> Future<ObjectDataWriter.WriteResult> writeWithPermit(
-      WriteJob job,
-      Body<A> body,
-      Bucket bucket,
-      Function<ObjectDataWriter, Future<ObjectDataWriter.WriteResult>> send,
-      WriteSession.Reservation reservation) {
-    long costBytes = body.memoryBytes() + memoryBytes(job, bucket);
-    return WriteMemory.reserve(context.env(), memoryLimiter, costBytes)
-        .compose(memory ->
-            // Starting from a future ensures that a thrown exception also releases the permit.
-            Future.succeededFuture(new ObjectDataWriter(context, job, bucket, reservation, memory))
-                .compose(send)
-                .onComplete(_ -> memory.release()));
-  }
-
-  private static <A> Future<ObjectDataWriter.WriteResult> send(
-      Body<A> body, ObjectDataWriter writer) {
-    return writer
-        .open()
-        .compose(_ -> body.writeTo(writer))
+  private Future<ObjectDataWriter.WriteResult> send(
+      WriteJob job, Body<?> body, Bucket bucket, WriteSession.Reservation reservation) {
+    var memory = new WriteMemory(memoryLimiter, body.memoryBytes() + memoryBytes(job, bucket), "");
+    var writer = new ObjectDataWriter(context, job, bucket, reservation, memory);
+    // Starting from a future ensures that a thrown exception also releases the memory.
+    return Future.succeededFuture()
+        .compose(_ -> body.writeTo(writer, memory))
         .compose(_ -> writer.finish())
-        .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
+        .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
+        .onComplete(_ -> memory.close());
   }
 
   private static long memoryBytes(WriteJob job, Bucket bucket) {

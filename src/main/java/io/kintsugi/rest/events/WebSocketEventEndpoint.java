@@ -29,7 +29,7 @@ final class WebSocketEventEndpoint {
   }
 
   Future<RestResponse> upgrade(RestRequest httpRequest) {
-    var request = httpRequest.bodyStream();
+    var request = httpRequest.http().pause();
     if (!request.canUpgradeToWebSocket()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,

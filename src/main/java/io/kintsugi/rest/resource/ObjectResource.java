@@ -69,7 +69,7 @@ public final class ObjectResource {
         RestRoute.get("/api/v1/buckets/{name}/objects", this::list),
         RestRoute.get("/api/v1/buckets/{name}/shards", this::shardMap),
         RestRoute.get(CONTENT, this::download),
-        RestRoute.put(CONTENT, this::upload).withStreamingBody(),
+        RestRoute.put(CONTENT, this::upload).withObjectBody(),
         RestRoute.delete(CONTENT, this::delete));
   }
 

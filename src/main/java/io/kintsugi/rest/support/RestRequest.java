@@ -15,6 +15,7 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
+import io.vertx.core.streams.ReadStream;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -35,6 +36,9 @@ public final class RestRequest {
 
   /// The key under which the routing context holds the result of the handler.
   public static final String HANDLER_KEY = "handler";
+
+  /// The key of the stream that replaces the request's body, if memory is short.
+  public static final String THROTTLED_BODY_KEY = "body.throttled";
 
   private static final Logger LOG = LoggerFactory.getLogger(RestRequest.class);
 
@@ -171,8 +175,9 @@ public final class RestRequest {
   }
 
   /// Returns the paused body stream. Must be called before the handler yields to the event loop.
-  public HttpServerRequest bodyStream() {
-    return http().pause();
+  public ReadStream<Buffer> bodyStream() {
+    ReadStream<Buffer> throttled = context == null ? null : context.get(THROTTLED_BODY_KEY);
+    return throttled == null ? http().pause() : throttled;
   }
 
   /// Runs the task if the client leaves before the response has ended.

@@ -24,12 +24,18 @@ public record RestRoute(
     /// A backup file, buffered before the handler runs.
     BACKUP(BackupContract.MAX_BACKUP_BYTES),
     /// Binary content of any size, streamed to the handler.
-    STREAM(Long.MAX_VALUE);
+    STREAM(Long.MAX_VALUE),
+    /// Like [#STREAM], for a handler that can take it with little memory.
+    OBJECT(Long.MAX_VALUE);
 
     private final long limitBytes;
 
     BodyType(long limitBytes) {
       this.limitBytes = limitBytes;
+    }
+
+    public boolean isStreamed() {
+      return this == STREAM || this == OBJECT;
     }
 
     public long limitBytes() {
@@ -74,6 +80,10 @@ public record RestRoute(
 
   public RestRoute withBinaryBody() {
     return new RestRoute(method, path, BodyType.BYTES, handler, reader);
+  }
+
+  public RestRoute withObjectBody() {
+    return new RestRoute(method, path, BodyType.OBJECT, handler, reader);
   }
 
   public RestRoute withStreamingBody() {

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.form;
 
+import io.kintsugi.common.spool.SpoolFile;
 import io.kintsugi.s3.form.PostPolicy.SizeRange;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -14,8 +15,10 @@ final class FormBodyReader {
   /// Parsed fields take about this many times their length in the request.
   private static final int FIELD_OVERHEAD_FACTOR = 4;
 
+  private static final int BLOCK_BYTES = 128 * 1024;
+
   private final S3Exchange exchange;
-  private final FormFileSpool spool;
+  private final SpoolFile spool;
   private final MultipartFormParser parser;
   private final Promise<UploadForm> fields = Promise.promise();
   private final Promise<Void> file = Promise.promise();
@@ -23,7 +26,7 @@ final class FormBodyReader {
   private boolean paused = true;
   private boolean ended;
 
-  FormBodyReader(S3Exchange exchange, FormFileSpool spool) {
+  FormBodyReader(S3Exchange exchange, SpoolFile spool) {
     this.exchange = exchange;
     this.spool = spool;
     parser = new MultipartFormParser(exchange.request().getHeader("Content-Type"), spool::append);
@@ -44,8 +47,17 @@ final class FormBodyReader {
   Future<Void> readFile(SizeRange allowedSize) {
     size = allowedSize;
     size.checkMax(spool.sizeBytes());
+    if (exchange.isBodyThrottled()) {
+      exchange.body().handler(this::onData).endHandler(_ -> onEnd());
+    }
     resume();
     return file.future();
+  }
+
+  /// Returns how much of the file may be in memory. A throttled body arrives in pieces of the right
+  /// size.
+  int blockBytes() {
+    return exchange.isBodyThrottled() ? 1 : BLOCK_BYTES;
   }
 
   private void onData(Buffer bytes) {
@@ -68,7 +80,7 @@ final class FormBodyReader {
     } else if (!fields.future().isComplete()) {
       pause();
       fields.complete(form);
-    } else if (spool.needsFlush()) {
+    } else if (spool.unflushedBytes() >= blockBytes()) {
       pause();
       spool.flush().onSuccess(_ -> resume()).onFailure(this::fail);
     }
@@ -96,7 +108,7 @@ final class FormBodyReader {
   private void pause() {
     paused = true;
     exchange.idleTracker().suspend();
-    exchange.request().pause();
+    exchange.body().pause();
   }
 
   private void resume() {
@@ -105,7 +117,7 @@ final class FormBodyReader {
       finish();
     } else {
       exchange.idleTracker().resume();
-      exchange.request().resume();
+      exchange.body().resume();
     }
   }
 

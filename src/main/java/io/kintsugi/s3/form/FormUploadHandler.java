@@ -2,6 +2,7 @@ package io.kintsugi.s3.form;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.spool.SpoolFile;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.S3Authenticator;
 import io.kintsugi.s3.form.PostPolicy.SizeRange;
@@ -12,13 +13,13 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
-import io.kintsugi.web.GatewayMemoryLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Handles PostObject by translating the form into a PutObject request.
@@ -31,6 +32,10 @@ public final class FormUploadHandler {
   public interface Pipeline {
     Future<S3RequestContext> authorize(
         S3Exchange exchange, AuthenticatedRequest authenticated, S3Operation operation);
+
+    /// Runs `work` with the memory that the body of the operation needs.
+    Future<Void> withBodyMemory(
+        S3Exchange exchange, S3Operation operation, Supplier<Future<Void>> work);
 
     Future<Void> route(S3RequestContext context, S3Operation operation);
   }
@@ -58,7 +63,7 @@ public final class FormUploadHandler {
   }
 
   public Future<Void> handle(S3Exchange exchange, S3RequestHead post, @Nullable String hostBucket) {
-    var spool = new FormFileSpool(vertx, spoolDirectory);
+    var spool = new SpoolFile(vertx, spoolDirectory);
     var reader = new FormBodyReader(exchange, spool);
     return reader
         .readFields()
@@ -66,9 +71,13 @@ public final class FormUploadHandler {
             UnauthorizedBody.holdDuring(
                 exchange, authorize(exchange, form, form.toPutRequest(post), hostBucket)))
         .compose(upload ->
-            GatewayMemoryLimiter.SHARED.run(
-                GatewayMemoryLimiter.bufferedBytes(exchange.request()),
-                () -> reader.readFile(upload.size()).compose(_ -> store(upload, spool))))
+            pipeline.withBodyMemory(
+                exchange,
+                upload.put(),
+                () ->
+                    reader
+                        .readFile(upload.size())
+                        .compose(_ -> store(upload, spool, reader.blockBytes()))))
         .andThen(_ -> spool.close());
   }
 
@@ -101,7 +110,7 @@ public final class FormUploadHandler {
     return policy.size();
   }
 
-  private Future<Void> store(Upload upload, FormFileSpool spool) {
+  private Future<Void> store(Upload upload, SpoolFile spool, int blockBytes) {
     var context = upload.context();
     var head = context.head();
     var headers = new HashMap<>(head.headers());
@@ -112,7 +121,7 @@ public final class FormUploadHandler {
             new S3RequestHead(head.method(), head.path(), head.params(), headers),
             context.authenticated().payload(),
             null);
-    context.exchange().replaceBody(new SpooledFileStream(spool));
+    context.exchange().replaceBody(new SpooledFileStream(spool, blockBytes));
     context.exchange().interceptSuccess(putHeaders -> respond(upload, putHeaders));
     return pipeline.route(
         new S3RequestContext(context.exchange(), sized, context.documents()), upload.put());

@@ -1,13 +1,15 @@
 package io.kintsugi.s3.form;
 
+import io.kintsugi.common.spool.SpoolFile;
 import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.ReadStream;
 import org.jspecify.annotations.Nullable;
 
-/// Reads a [FormFileSpool] as a request body. The stream is initially paused.
+/// Reads a [SpoolFile] as a request body. The stream is initially paused.
 final class SpooledFileStream implements ReadStream<Buffer> {
-  private final FormFileSpool spool;
+  private final SpoolFile spool;
+  private final int blockBytes;
   private @Nullable Handler<Buffer> dataHandler;
   private @Nullable Handler<Void> endHandler;
   private @Nullable Handler<Throwable> exceptionHandler;
@@ -16,8 +18,9 @@ final class SpooledFileStream implements ReadStream<Buffer> {
   /// Remains set after the end and after a failure.
   private boolean reading;
 
-  SpooledFileStream(FormFileSpool spool) {
+  SpooledFileStream(SpoolFile spool, int blockBytes) {
     this.spool = spool;
+    this.blockBytes = blockBytes;
   }
 
   private void readNext() {
@@ -26,7 +29,7 @@ final class SpooledFileStream implements ReadStream<Buffer> {
     }
     reading = true;
     demand--;
-    spool.take().onSuccess(this::emit).onFailure(this::fail);
+    spool.take(blockBytes).onSuccess(this::emit).onFailure(this::fail);
   }
 
   private void emit(Buffer block) {

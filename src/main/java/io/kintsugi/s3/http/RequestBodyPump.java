@@ -41,6 +41,8 @@ public final class RequestBodyPump {
   private final RequestBodyVerifier verifier;
   private final Target target;
   private final Promise<Map<String, String>> done = Promise.promise();
+  private final int minBatchBytes;
+  private final int maxBufferedBytes;
   private List<Buffer> buffered = new ArrayList<>();
   private int bufferedBytes;
   private boolean paused;
@@ -51,6 +53,8 @@ public final class RequestBodyPump {
     this.exchange = exchange;
     this.verifier = verifier;
     this.target = target;
+    minBatchBytes = exchange.isBodyThrottled() ? 1 : MIN_BATCH_BYTES;
+    maxBufferedBytes = exchange.isBodyThrottled() ? 1 : MAX_BUFFERED_BYTES;
   }
 
   /// Completes with the verified checksum headers when the entire body is written and the request
@@ -100,12 +104,12 @@ public final class RequestBodyPump {
     exchange.idleTracker().recordProgress(bytes.length());
     buffered.add(bytes);
     bufferedBytes += bytes.length();
-    if ((bufferedBytes >= MAX_BUFFERED_BYTES || isFragmented()) && !paused) {
+    pump();
+    if ((bufferedBytes >= maxBufferedBytes || isFragmented()) && !paused && !isDone()) {
       paused = true;
       exchange.idleTracker().suspend();
       exchange.body().pause();
     }
-    pump();
   }
 
   /// Tiny chunks take far more memory than their length.
@@ -120,7 +124,7 @@ public final class RequestBodyPump {
   }
 
   private void pump() {
-    if (isDone() || busy || (bufferedBytes < MIN_BATCH_BYTES && !isFragmented() && !ended)) {
+    if (isDone() || busy || (bufferedBytes < minBatchBytes && !isFragmented() && !ended)) {
       return;
     }
     if (target.isFull()) {

@@ -61,6 +61,7 @@ public final class S3Exchange {
   private Runnable disconnectHandler = () -> {};
   private ReadStream<Buffer> body;
   private @Nullable Consumer<Map<String, String>> successInterceptor;
+  private boolean bodyThrottled;
   private boolean continueSent;
   private boolean responseStarted;
   private boolean keepAliveStarted;
@@ -124,8 +125,19 @@ public final class S3Exchange {
   }
 
   /// Returns the body that handlers read.
-  ReadStream<Buffer> body() {
+  public ReadStream<Buffer> body() {
     return body;
+  }
+
+  /// Makes handlers read the body through a paused stream that buffers almost nothing.
+  public void throttleBody(ReadStream<Buffer> throttled) {
+    body = throttled;
+    bodyThrottled = true;
+  }
+
+  /// Returns whether the reader of the body must pass on each buffer before it takes the next.
+  public boolean isBodyThrottled() {
+    return bodyThrottled;
   }
 
   /// Substitutes a paused stream for the body of a request that has been read completely.

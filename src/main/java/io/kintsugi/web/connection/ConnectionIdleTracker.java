@@ -36,7 +36,7 @@ public final class ConnectionIdleTracker {
     this.env = env;
     this.channel = channel;
     this.limiter = limiter;
-    bodyGate = new BodyReadGate(channel);
+    bodyGate = new BodyReadGate(channel, () -> decoder != null);
     onIdle = this::close;
     restart();
   }
@@ -59,8 +59,7 @@ public final class ConnectionIdleTracker {
       monitor.onHttp2(http2);
     } else if (decoder == null && pipeline.get(HttpRequestDecoder.class) != null) {
       decoder =
-          new MeteredRequestDecoder(
-              http, this::setHeadBytes, this::onBodyChunk, bodyGate::afterRead);
+          new MeteredRequestDecoder(http, this::setHeadBytes, this::onBodyChunk, bodyGate::update);
       ChannelAccess.replaceRequestDecoder(channel, decoder);
     }
   }
@@ -126,6 +125,7 @@ public final class ConnectionIdleTracker {
   }
 
   void onHeadAnswered() {
+    bodyGate.onResponseEnded();
     if (decoder != null) {
       decoder.onResponseEnded();
     }

@@ -106,6 +106,10 @@ public final class ConnectionLimiter {
     track(ChannelAccess.channel(connection)).onProtocolChosen(http);
   }
 
+  public ConnectionIdleTracker trackerOf(HttpConnection connection) {
+    return track(ChannelAccess.channel(connection));
+  }
+
   private ConnectionIdleTracker track(Channel channel) {
     var known = channel.attr(TRACKER).get();
     if (known != null) {

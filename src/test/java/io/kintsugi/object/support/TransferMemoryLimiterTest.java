@@ -115,6 +115,21 @@ class TransferMemoryLimiterTest {
   }
 
   @Test
+  void stalledUploadsLeaveRoomForStagedAndSmallOnes() {
+    while (limiter.tryAcquire(Use.CLIENT_WRITE, 8 * MIB) != null) {
+      assertThat(limiter.areClientWritesMoving()).isTrue();
+    }
+    time.advance(Duration.ofSeconds(2));
+
+    assertThat(limiter.areClientWritesMoving()).isFalse();
+    var small = Objects.requireNonNull(limiter.tryAcquire(Use.CLIENT_WRITE, MIB));
+    var staged = acquire(Use.WRITE, 16);
+    assertThat(staged.succeeded()).isTrue();
+    assertThat(acquire(Use.BRIEF, 8).succeeded()).isTrue();
+    small.release();
+  }
+
+  @Test
   void ownersTakeTurns() {
     var order = new ArrayList<String>();
     var blocker = acquire(Use.BRIEF, 64).result();

@@ -1,13 +1,13 @@
-package io.kintsugi.s3.form;
+package io.kintsugi.common.spool;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import org.junit.jupiter.api.Test;
 
-class FormSpoolSpaceTest {
+class SpoolSpaceTest {
   private static final long GIB = 1L << 30;
 
-  private final FormSpoolSpace space = new FormSpoolSpace();
+  private final SpoolSpace space = new SpoolSpace();
 
   @Test
   void uploadsTogetherLeaveHalfOfTheFreeSpace() {
