@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 /// The caller verifies signatures and declared checksums, and ends the body stream only if they
 /// match. An aborted stream creates no object. The trailer of the stream, if any, is an encoded
 /// `BodyChecksum`, which is stored with the object or part.
+///
+/// The `caller` of a transfer is the id of the client's credential. When memory is short, callers
+/// take turns. Requests without one share a turn.
 public final class ObjectContract {
   /// Reports foreground load so that background work can yield to clients.
   public static final Topic<LoadReported> LOAD_REPORTED =
@@ -117,7 +120,8 @@ public final class ObjectContract {
       WritePrecondition condition,
       StreamOffer body,
       Map<String, String> attributes,
-      @Nullable EncryptionRequest encryption) {
+      @Nullable EncryptionRequest encryption,
+      @Nullable String caller) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
@@ -133,7 +137,18 @@ public final class ObjectContract {
         Map<String, String> metadata,
         WritePrecondition condition,
         StreamOffer body) {
-      this(bucket, key, sizeBytes, contentType, headers, metadata, condition, body, Map.of(), null);
+      this(
+          bucket,
+          key,
+          sizeBytes,
+          contentType,
+          headers,
+          metadata,
+          condition,
+          body,
+          Map.of(),
+          null,
+          null);
     }
   }
 
@@ -162,14 +177,15 @@ public final class ObjectContract {
       @Nullable String versionId,
       ByteRange range,
       StreamTicket destination,
-      @Nullable CustomerKey customerKey) {
+      @Nullable CustomerKey customerKey,
+      @Nullable String caller) {
     public GetObject(
         String bucket,
         String key,
         @Nullable String versionId,
         ByteRange range,
         StreamTicket destination) {
-      this(bucket, key, versionId, range, destination, null);
+      this(bucket, key, versionId, range, destination, null, null);
     }
   }
 
@@ -204,10 +220,11 @@ public final class ObjectContract {
       int number,
       long sizeBytes,
       StreamOffer body,
-      @Nullable CustomerKey customerKey) {
+      @Nullable CustomerKey customerKey,
+      @Nullable String caller) {
     public PutPart(
         String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {
-      this(bucket, key, uploadId, number, sizeBytes, body, null);
+      this(bucket, key, uploadId, number, sizeBytes, body, null, null);
     }
   }
 
@@ -241,7 +258,8 @@ public final class ObjectContract {
       List<String> inheritedAttributes,
       CopyOptions options,
       @Nullable CustomerKey sourceCustomerKey,
-      @Nullable EncryptionRequest encryption) {
+      @Nullable EncryptionRequest encryption,
+      @Nullable String caller) {
     public CopyObject {
       attributes = Map.copyOf(attributes);
       inheritedAttributes = List.copyOf(inheritedAttributes);
@@ -271,6 +289,7 @@ public final class ObjectContract {
           List.of(),
           CopyOptions.NONE,
           null,
+          null,
           null);
     }
 
@@ -299,7 +318,8 @@ public final class ObjectContract {
       int number,
       @Nullable String requestId,
       @Nullable CustomerKey sourceCustomerKey,
-      @Nullable CustomerKey customerKey) {}
+      @Nullable CustomerKey customerKey,
+      @Nullable String caller) {}
 
   /// The load of one verticle instance since its previous report. An idle instance sends none.
   ///

@@ -166,7 +166,7 @@ final class CopyObjectHandler {
     return writePipeline.write(
         job,
         new CopySourceBody<ObjectStored>(
-            entry, sourceKey, fullRange, algorithm, request.requestId()) {
+            entry, sourceKey, fullRange, algorithm, request.requestId(), request.caller()) {
           @Override
           public Future<ObjectStored> commit(
               ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -211,7 +211,12 @@ final class CopyObjectHandler {
             writePipeline.write(
                 job,
                 new CopySourceBody<PartStored>(
-                    entry, sourceKey, range, checksumAlgorithm(job), request.requestId()) {
+                    entry,
+                    sourceKey,
+                    range,
+                    checksumAlgorithm(job),
+                    request.requestId(),
+                    request.caller()) {
                   @Override
                   public Future<PartStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -258,13 +263,16 @@ final class CopyObjectHandler {
     private final ByteRange.Slice range;
     private final ChecksumCalculator calculator;
     private final @Nullable String requestId;
+    private final @Nullable String caller;
 
     CopySourceBody(
         ObjectEntry entry,
         @Nullable DataKey dataKey,
         ByteRange.Slice range,
         @Nullable ChecksumAlgorithm algorithm,
-        @Nullable String requestId) {
+        @Nullable String requestId,
+        @Nullable String caller) {
+      this.caller = caller;
       var stored = new ShardContentSource(readers, entry, ReadPurpose.COPY);
       source = DecryptingContentSource.plaintextOf(env, stored, entry.info(), dataKey);
       this.range = range;
@@ -274,6 +282,11 @@ final class CopyObjectHandler {
 
     @Nullable BodyChecksum checksum() {
       return calculator.finish();
+    }
+
+    @Override
+    public @Nullable String caller() {
+      return caller;
     }
 
     boolean isCallerWaiting() {

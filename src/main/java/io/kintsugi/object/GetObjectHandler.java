@@ -164,7 +164,8 @@ final class GetObjectHandler {
   private Future<Void> send(Download download, ContentSource stored) {
     var content =
         DecryptingContentSource.plaintextOf(env, stored, download.info(), download.dataKey());
-    var sender = new DownloadSender(content, download.range(), memoryLimiter, "");
+    var sender =
+        new DownloadSender(content, download.range(), memoryLimiter, download.request().caller());
     return sender
         .open()
         .map(_ -> {

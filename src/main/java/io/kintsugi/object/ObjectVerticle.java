@@ -7,6 +7,7 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.read.BlockDigestCache;
 import io.kintsugi.object.read.HedgedReadController;
@@ -24,6 +25,7 @@ import io.kintsugi.object.write.SlowShardMonitor;
 import io.kintsugi.object.write.UploadReceiver;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
+import io.micrometer.core.instrument.Counter;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
@@ -101,7 +103,9 @@ public final class ObjectVerticle extends VerticleBase {
             readers);
     var buckets = new BucketConfigCache(env);
     long segmentListBytes = budgetBytes() / SEGMENT_LIST_DIVISOR;
-    var limiter = new TransferMemoryLimiter(env, budgetBytes() - segmentListBytes);
+    var limiter =
+        new TransferMemoryLimiter(
+            env, budgetBytes() - segmentListBytes, ProcessMeters.registry(vertx));
     var jobFactory = new WriteJobFactory(env, key);
     var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
     var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
@@ -137,6 +141,9 @@ public final class ObjectVerticle extends VerticleBase {
         Path.of(config().getString("spoolDirectory", System.getProperty("java.io.tmpdir")));
     return new UploadReceiver.Staging(
         () -> new SpoolFile(vertx, directory),
+        Counter.builder("kintsugi.transfer.staged.bytes")
+            .description("Bytes of uploads that were staged for lack of memory")
+            .register(ProcessMeters.registry(vertx)),
         config().getLong("stagedSegmentBytes", UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES));
   }
 

@@ -65,7 +65,7 @@ final class PutObjectHandler {
         .compose(job ->
             writePipeline.write(
                 job,
-                new StreamedBody<ObjectStored>(request.body()) {
+                new StreamedBody<ObjectStored>(request.body(), request.caller()) {
                   @Override
                   public Future<ObjectStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -94,7 +94,7 @@ final class PutObjectHandler {
         .compose(job ->
             writePipeline.write(
                 job,
-                new StreamedBody<PartStored>(request.body()) {
+                new StreamedBody<PartStored>(request.body(), request.caller()) {
                   @Override
                   public Future<PartStored> commit(
                       ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
@@ -111,10 +111,17 @@ final class PutObjectHandler {
 
   private abstract class StreamedBody<A> implements WritePipeline.Body<A> {
     private final StreamOffer offer;
+    private final @Nullable String caller;
     private @Nullable String trailer;
 
-    StreamedBody(StreamOffer offer) {
+    StreamedBody(StreamOffer offer, @Nullable String caller) {
       this.offer = offer;
+      this.caller = caller;
+    }
+
+    @Override
+    public @Nullable String caller() {
+      return caller;
     }
 
     /// Returns the checksum that the sender verified, once the body has ended.

@@ -231,7 +231,7 @@ final class RestripeHandler {
     int shards = plan.write().layout().shards();
     long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
     long readBytes = ObjectDataReader.memoryBytes(source, request.segment().sizeBytes());
-    var memory = new WriteMemory(memoryLimiter, bufferBytes + readBytes, "");
+    var memory = new WriteMemory(memoryLimiter, bufferBytes + readBytes, null);
     return memory
         .reserve(MAX_MEMORY_WAIT)
         .compose(_ ->

@@ -218,6 +218,7 @@ final class RestRequestPipeline {
             ? UploadBuffering.run(
                 context.request(),
                 connections.trackerOf(context.request().connection()),
+                RestRequest.callerOf(context.get(RestRequest.PRINCIPAL_KEY)),
                 body -> context.put(RestRequest.THROTTLED_BODY_KEY, body),
                 proceed)
             : GatewayMemoryLimiter.SHARED.run(

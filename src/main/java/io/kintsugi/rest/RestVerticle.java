@@ -42,6 +42,7 @@ import io.kintsugi.rest.resource.TreeMaintenanceResource;
 import io.kintsugi.rest.resource.TreeResource;
 import io.kintsugi.rest.support.BlockMemoryLimiter;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
@@ -172,6 +173,7 @@ public final class RestVerticle extends VerticleBase {
             env,
             options.getHttp1Config(),
             ListenerShare.REST.limits(config(), context.getInstanceCount()));
+    GatewayMemoryLimiter.SHARED.registerMeters(ProcessMeters.registry(vertx));
     var pipeline = new RestRequestPipeline(env, accessControl, connections);
     var events = new EventGateway(vertx, env, authenticator, config());
     var routes = new ArrayList<>(resources);

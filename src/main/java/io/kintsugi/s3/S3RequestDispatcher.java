@@ -193,20 +193,25 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
           return UnauthorizedBody.holdDuring(
                   exchange, authorize(exchange, authenticated, operation))
               .compose(
-                  context -> withBodyMemory(exchange, operation, () -> route(context, operation)));
+                  context -> withBodyMemory(context, operation, () -> route(context, operation)));
         });
   }
 
   /// Only the `object` verticle can take a body with little memory. A tree cannot.
   @Override
   public Future<Void> withBodyMemory(
-      S3Exchange exchange, S3Operation operation, Supplier<Future<Void>> work) {
+      S3RequestContext context, S3Operation operation, Supplier<Future<Void>> work) {
+    var exchange = context.exchange();
     var bucket = operation.bucket();
     if ((operation instanceof S3Operation.PutObject || operation instanceof S3Operation.UploadPart)
         && bucket != null
         && !federatedBuckets.contains(bucket)) {
       return UploadBuffering.run(
-          exchange.request(), exchange.idleTracker(), exchange::throttleBody, work);
+          exchange.request(),
+          exchange.idleTracker(),
+          context.caller(),
+          exchange::throttleBody,
+          work);
     }
     // Other operations discard their body.
     long bodyBytes =

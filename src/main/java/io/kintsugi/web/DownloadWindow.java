@@ -41,10 +41,10 @@ public final class DownloadWindow {
 
   /// Opens a paused stream, which the caller must read to its end or cancel. Throws UNAVAILABLE
   /// with the reason SLOW_DOWN if the gateways have no memory left.
-  public DownloadWindow(RuntimeEnvironment env, HttpConnection connection) {
+  public DownloadWindow(RuntimeEnvironment env, HttpConnection connection, String caller) {
     this.env = env;
     this.connection = connection;
-    memory = GatewayMemoryLimiter.SHARED.openTransfer();
+    memory = GatewayMemoryLimiter.SHARED.openTransfer(caller);
     updatedNanos = env.nanos();
     int initialBytes = windowBytes();
     memory.resize(initialBytes);

@@ -4,9 +4,13 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -36,6 +40,9 @@ public final class GatewayMemoryLimiter {
   /// thus converge on equal shares, and something remains for a new one.
   private static final int LOAN_SHARE_DIVISOR = 4;
 
+  /// The transfers of one caller leave an eighth of the loans to the others, even if they stall.
+  private static final int OTHER_CALLERS_DIVISOR = 8;
+
   private static final long MAX_SMALL_BYTES = 256L << 10;
 
   /// One eighth of the budget is reserved, so that large uploads cannot starve small ones.
@@ -48,6 +55,7 @@ public final class GatewayMemoryLimiter {
   private final AtomicLong unauthorizedBytes = new AtomicLong();
   private final AtomicLong usedBytes = new AtomicLong();
   private final AtomicLong loanedBytes = new AtomicLong();
+  private final Map<String, Long> loanedBytesByCaller = new ConcurrentHashMap<>();
   private final AtomicInteger transfers = new AtomicInteger();
 
   GatewayMemoryLimiter(long budgetBytes) {
@@ -106,13 +114,13 @@ public final class GatewayMemoryLimiter {
 
   /// Returns a buffer of the minimum size. Throws UNAVAILABLE with the reason SLOW_DOWN if even
   /// that does not fit.
-  public TransferBuffer openTransfer() {
+  public TransferBuffer openTransfer(String caller) {
     if (usedBytes.addAndGet(MIN_TRANSFER_BYTES) > budgetBytes) {
       usedBytes.addAndGet(-MIN_TRANSFER_BYTES);
       throw slowDown();
     }
     transfers.incrementAndGet();
-    return new TransferBuffer();
+    return new TransferBuffer(caller);
   }
 
   public int transferCount() {
@@ -121,6 +129,15 @@ public final class GatewayMemoryLimiter {
 
   public long usedBytes() {
     return usedBytes.get();
+  }
+
+  public void registerMeters(MeterRegistry registry) {
+    Gauge.builder("kintsugi.gateway.transfers", transfers, AtomicInteger::get)
+        .description("Downloads and HTTP/1 uploads in progress")
+        .register(registry);
+    Gauge.builder("kintsugi.gateway.memory.bytes", usedBytes, AtomicLong::get)
+        .description("Memory reserved for request and response bodies")
+        .register(registry);
   }
 
   private static KintsugiException slowDown() {
@@ -133,10 +150,13 @@ public final class GatewayMemoryLimiter {
   /// The memory of one streamed transfer: a guaranteed minimum, plus what it has borrowed. Confined
   /// to one thread.
   public final class TransferBuffer {
+    private final String caller;
     private long loanBytes;
     private boolean closed;
 
-    private TransferBuffer() {}
+    private TransferBuffer(String caller) {
+      this.caller = caller;
+    }
 
     /// Returns the size to which the buffer may grow now, or should shrink.
     public long allowedBytes() {
@@ -155,11 +175,14 @@ public final class GatewayMemoryLimiter {
 
     /// Returns what the other transfers have left to borrow.
     private long lendableBytes() {
-      long freeBytes =
-          Math.min(
-              budgetBytes / LOAN_DIVISOR - loanedBytes.get(),
-              budgetBytes - budgetBytes / SMALL_RESERVE_DIVISOR - usedBytes.get());
-      return Math.max(0, freeBytes + loanBytes);
+      long maxLoanedBytes = budgetBytes / LOAN_DIVISOR;
+      long leftToAll = maxLoanedBytes - loanedBytes.get();
+      long leftToCaller =
+          maxLoanedBytes
+              - maxLoanedBytes / OTHER_CALLERS_DIVISOR
+              - loanedBytesByCaller.getOrDefault(caller, 0L);
+      long leftInBudget = budgetBytes - budgetBytes / SMALL_RESERVE_DIVISOR - usedBytes.get();
+      return Math.max(0, loanBytes + Math.min(leftToAll, Math.min(leftToCaller, leftInBudget)));
     }
 
     public void resize(long sizeBytes) {
@@ -167,6 +190,8 @@ public final class GatewayMemoryLimiter {
       if (!closed && addedBytes != 0) {
         loanBytes += addedBytes;
         loanedBytes.addAndGet(addedBytes);
+        loanedBytesByCaller.merge(
+            caller, addedBytes, (held, added) -> held + added == 0 ? null : held + added);
         usedBytes.addAndGet(addedBytes);
       }
     }

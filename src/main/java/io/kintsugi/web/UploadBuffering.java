@@ -26,6 +26,7 @@ public final class UploadBuffering {
   public static Future<Void> run(
       HttpServerRequest request,
       ConnectionIdleTracker connection,
+      String caller,
       Consumer<ReadStream<Buffer>> onThrottled,
       Supplier<Future<Void>> upload) {
     long wantedBytes = GatewayMemoryLimiter.bufferedBytes(request);
@@ -34,7 +35,7 @@ public final class UploadBuffering {
     }
     return Future.succeededFuture()
         .compose(_ -> {
-          var memory = GatewayMemoryLimiter.SHARED.openTransfer();
+          var memory = GatewayMemoryLimiter.SHARED.openTransfer(caller);
           var throttled =
               memory.tryResize(wantedBytes) || request.isEnded()
                   ? null

@@ -216,7 +216,8 @@ public final class ObjectFixture extends VerticleBase {
                 WritePrecondition.NONE,
                 offer,
                 Map.of(),
-                EncryptionRequest.SSE_S3),
+                EncryptionRequest.SSE_S3,
+                null),
         body,
         BodyEnd.END);
   }
@@ -360,6 +361,7 @@ public final class ObjectFixture extends VerticleBase {
             UPLOAD,
             1,
             "whole",
+            null,
             null,
             null);
     return env().bus().request(ObjectContract.COPY_PART, request);

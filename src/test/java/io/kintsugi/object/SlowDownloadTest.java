@@ -35,15 +35,16 @@ class SlowDownloadTest extends ObjectTestBase {
     var clients = new ArrayList<Client>();
     for (int i = 0; i < CLIENTS; i++) {
       var range = i % 2 == 0 ? ByteRange.ALL : new ByteRange(i * 77_777L, 2_000_000L, null);
-      clients.add(fixture.call(() -> open(range)));
+      clients.add(fixture.call(() -> open(range, "viewer")));
     }
     return clients;
   }
 
-  private Future<Client> open(ByteRange range) {
+  private Future<Client> open(ByteRange range, String caller) {
     var source = fixture.env().streams().listen(WINDOW_BYTES);
     source.pause();
-    var request = new GetObject(ObjectFixture.BUCKET, "k", null, range, source.ticket());
+    var request =
+        new GetObject(ObjectFixture.BUCKET, "k", null, range, source.ticket(), null, caller);
     return fixture
         .env()
         .bus()
@@ -87,6 +88,25 @@ class SlowDownloadTest extends ObjectTestBase {
     fixture.awaitUntil(
         () -> fixture.origins.stream().mapToInt(origin -> origin.openReads.get()).sum() <= 3);
     assertAllComplete(clients);
+  }
+
+  @Test
+  void callerWithOneRequestOvertakesCallerWithMany() throws Exception {
+    redeploy(CONFIG, 1_000_000);
+    fixture.put("k", body.slice(0, STRIPE));
+    fixture.origins.forEach(origin -> origin.chunkDelayMillis = 10);
+    var order = new ArrayList<String>();
+
+    fixture.call(() -> {
+      var opened = new ArrayList<Future<?>>();
+      for (int i = 0; i <= CLIENTS; i++) {
+        var caller = i < CLIENTS ? "many" : "one";
+        opened.add(open(ByteRange.ALL, caller).onSuccess(_ -> order.add(caller)));
+      }
+      return Future.all(opened);
+    });
+
+    assertThat(order.indexOf("one")).isLessThan(CLIENTS / 2);
   }
 
   @Test

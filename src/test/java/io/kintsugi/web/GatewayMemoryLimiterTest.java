@@ -8,7 +8,7 @@ import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.ArrayList;
-import java.util.stream.Stream;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class GatewayMemoryLimiterTest {
@@ -23,7 +23,7 @@ class GatewayMemoryLimiterTest {
     var buffers = new ArrayList<GatewayMemoryLimiter.TransferBuffer>();
 
     for (int i = 0; i < budgets.maxConnections() / 2; i++) {
-      buffers.add(memory.openTransfer());
+      buffers.add(memory.openTransfer("key-" + i));
       buffers.getLast().resize(buffers.getLast().allowedBytes());
     }
 
@@ -34,9 +34,21 @@ class GatewayMemoryLimiterTest {
   }
 
   @Test
+  void stalledTransfersOfOneCallerLeaveLoansForOthers() {
+    var memory = new GatewayMemoryLimiter(96 << 20);
+    for (int i = 0; i < 100; i++) {
+      var stalled = memory.openTransfer("greedy");
+      stalled.resize(stalled.allowedBytes());
+    }
+
+    assertThat(memory.openTransfer("greedy").allowedBytes()).isLessThan(40_000);
+    assertThat(memory.openTransfer("other").allowedBytes()).isGreaterThan(1_000_000);
+  }
+
+  @Test
   void busyTransfersConvergeOnEqualLoans() {
     var memory = new GatewayMemoryLimiter(48 << 20);
-    var buffers = Stream.generate(memory::openTransfer).limit(13).toList();
+    var buffers = IntStream.range(0, 13).mapToObj(i -> memory.openTransfer("key-" + i)).toList();
 
     for (int round = 0; round < 30; round++) {
       buffers.forEach(buffer -> buffer.resize(buffer.allowedBytes()));

@@ -37,7 +37,7 @@ public final class DownloadSender {
 
   private final ContentSource source;
   private final TransferMemoryLimiter limiter;
-  private final String owner;
+  private final @Nullable String caller;
   private final ByteRange.Slice range;
   private final long endOffset;
   private final Promise<Void> opened = Promise.promise();
@@ -59,13 +59,16 @@ public final class DownloadSender {
   private Runnable cancelWait = () -> {};
   private boolean closed;
 
-  /// @param owner whose turn the download takes when it has to wait for memory
+  /// @param caller whose turn the download takes when it has to wait for memory
   public DownloadSender(
-      ContentSource source, ByteRange.Slice range, TransferMemoryLimiter limiter, String owner) {
+      ContentSource source,
+      ByteRange.Slice range,
+      TransferMemoryLimiter limiter,
+      @Nullable String caller) {
     this.source = source;
     this.range = range;
     this.limiter = limiter;
-    this.owner = owner;
+    this.caller = caller;
     sentOffset = range.offset();
     readOffset = sentOffset;
     endOffset = sentOffset + range.lengthBytes();
@@ -101,7 +104,7 @@ public final class DownloadSender {
         limiter.acquire(
             Use.BRIEF,
             source.memoryBytes(Math.max(briefRunBytes, minBytes)),
-            owner,
+            caller,
             sink == null ? MAX_FIRST_WAIT : MAX_LATER_WAIT);
     cancelWait = acquisition.cancel();
     acquisition

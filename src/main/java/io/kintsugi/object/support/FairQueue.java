@@ -4,42 +4,42 @@ import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// A queue that takes turns between owners, and is FIFO for each of them. An owner with a thousand
+/// A queue that takes turns between callers, and is FIFO for each of them. A caller with a thousand
 /// entries delays another one by a single entry.
 final class FairQueue<T> {
-  /// The owner whose turn it is comes first. No list is empty.
-  private final LinkedHashMap<String, ArrayDeque<T>> byOwner = new LinkedHashMap<>();
+  /// The caller whose turn it is comes first. No list is empty.
+  private final LinkedHashMap<@Nullable String, ArrayDeque<T>> byCaller = new LinkedHashMap<>();
 
   private int size;
 
-  void add(String owner, T entry) {
-    byOwner.computeIfAbsent(owner, _ -> new ArrayDeque<>()).add(entry);
+  void add(@Nullable String caller, T entry) {
+    byCaller.computeIfAbsent(caller, _ -> new ArrayDeque<>()).add(entry);
     size++;
   }
 
   @Nullable T peek() {
-    return size == 0 ? null : byOwner.firstEntry().getValue().getFirst();
+    return size == 0 ? null : byCaller.firstEntry().getValue().getFirst();
   }
 
-  /// Removes the entry that [#peek] returns, and ends the turn of its owner.
+  /// Removes the entry that [#peek] returns, and ends the turn of its caller.
   void removeFirst() {
-    var first = byOwner.pollFirstEntry();
+    var first = byCaller.pollFirstEntry();
     first.getValue().removeFirst();
     size--;
     if (!first.getValue().isEmpty()) {
-      byOwner.put(first.getKey(), first.getValue());
+      byCaller.put(first.getKey(), first.getValue());
     }
   }
 
   /// Returns whether the entry was queued.
-  boolean remove(String owner, T entry) {
-    var entries = byOwner.get(owner);
+  boolean remove(@Nullable String caller, T entry) {
+    var entries = byCaller.get(caller);
     if (entries == null || !entries.remove(entry)) {
       return false;
     }
     size--;
     if (entries.isEmpty()) {
-      byOwner.remove(owner);
+      byCaller.remove(caller);
     }
     return true;
   }

@@ -4,6 +4,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -47,6 +49,8 @@ public final class TransferMemoryLimiter {
   private final RuntimeEnvironment env;
   private final long budgetBytes;
   private final long briefReserveBytes;
+  private final Counter waits;
+  private final Counter revocations;
   private final long[] usedBytes = new long[Use.values().length];
   private final FairQueue<Waiter> briefQueue = new FairQueue<>();
   private final FairQueue<Waiter> writeQueue = new FairQueue<>();
@@ -56,11 +60,20 @@ public final class TransferMemoryLimiter {
   private final LinkedHashSet<Permit> idle = new LinkedHashSet<>();
 
   private long lastClientWriteNanos;
-  private long revocations;
+
   private boolean admitting;
   private boolean retryScheduled;
 
-  public TransferMemoryLimiter(RuntimeEnvironment env, long budgetBytes) {
+  public TransferMemoryLimiter(RuntimeEnvironment env, long budgetBytes, MeterRegistry meters) {
+    waits =
+        Counter.builder("kintsugi.transfer.memory.waits")
+            .description("Times that a transfer had to wait for memory")
+            .register(meters);
+    revocations =
+        Counter.builder("kintsugi.transfer.memory.revocations")
+            .description(
+                "Times that a download dropped its unsent data while it waited for its client")
+            .register(meters);
     this.env = env;
     this.budgetBytes = budgetBytes;
     briefReserveBytes = budgetBytes / BRIEF_RESERVE_DIVISOR;
@@ -93,10 +106,10 @@ public final class TransferMemoryLimiter {
     return behindWrites || hasWaitersForMemory() ? null : tryGrant(use, costBytes);
   }
 
-  /// Waits for a permit. Owners take turns.
+  /// Waits for a permit. Callers take turns.
   ///
   /// @param maxWait after this time the result fails with UNAVAILABLE and the reason SLOW_DOWN
-  public Acquisition acquire(Use use, long costBytes, String owner, Duration maxWait) {
+  public Acquisition acquire(Use use, long costBytes, @Nullable String caller, Duration maxWait) {
     var permit = tryAcquire(use, costBytes);
     if (permit != null) {
       return new Acquisition(Future.succeededFuture(permit), () -> {});
@@ -113,12 +126,13 @@ public final class TransferMemoryLimiter {
     var waiter = new Waiter(use, costBytes, Promise.promise());
     Consumer<KintsugiException> withdraw =
         reason -> {
-          if (queue.remove(owner, waiter)) {
+          if (queue.remove(caller, waiter)) {
             waiter.granted().fail(reason);
             admitWaiting();
           }
         };
-    queue.add(owner, waiter);
+    queue.add(caller, waiter);
+    waits.increment();
     var timer = env.after(maxWait, () -> withdraw.accept(slowDown()));
     admitWaiting();
     return new Acquisition(
@@ -262,7 +276,7 @@ public final class TransferMemoryLimiter {
     return usedBytes[use.ordinal()];
   }
 
-  public long usedBytes() {
+  long usedBytes() {
     long totalBytes = 0;
     for (long bytes : usedBytes) {
       totalBytes += bytes;
@@ -270,12 +284,8 @@ public final class TransferMemoryLimiter {
     return totalBytes;
   }
 
-  public int waitingCount() {
+  int waitingCount() {
     return briefQueue.size() + writeQueue.size() + clientWriteQueue.size();
-  }
-
-  public long revocationCount() {
-    return revocations;
   }
 
   /// A memory reservation. Releasing it is idempotent.
@@ -317,7 +327,7 @@ public final class TransferMemoryLimiter {
     }
 
     private void revoke() {
-      revocations++;
+      revocations.increment();
       markBusy();
       setHeldBytes(0);
       onRevoked.run();

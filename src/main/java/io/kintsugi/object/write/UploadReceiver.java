@@ -7,6 +7,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
+import io.micrometer.core.instrument.Counter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -33,7 +34,7 @@ public final class UploadReceiver {
   private static final int REPLAY_BYTES = 256 * 1024;
 
   /// @param segmentBytes the size of a staged segment; a multiple of 256 KiB
-  public record Staging(Supplier<SpoolFile> spools, long segmentBytes) {
+  public record Staging(Supplier<SpoolFile> spools, Counter stagedBytes, long segmentBytes) {
     public static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
   }
 
@@ -194,6 +195,7 @@ public final class UploadReceiver {
         return;
       }
       spool.append(bytes.slice(0, acceptedBytes));
+      staging.stagedBytes().increment(acceptedBytes);
       excess = bytes.getBuffer(acceptedBytes, bytes.length());
       if (spool.sizeBytes() == limitBytes && !last) {
         done.tryComplete(StagingEnd.SEGMENT_FULL);

@@ -20,15 +20,15 @@ public final class WriteMemory {
 
   private final TransferMemoryLimiter limiter;
   private final long costBytes;
-  private final String owner;
+  private final @Nullable String caller;
   private TransferMemoryLimiter.@Nullable Acquisition acquisition;
   private boolean closed;
 
-  /// @param owner whose turn the write takes when it has to wait
-  public WriteMemory(TransferMemoryLimiter limiter, long costBytes, String owner) {
+  /// @param caller whose turn the write takes when it has to wait
+  public WriteMemory(TransferMemoryLimiter limiter, long costBytes, @Nullable String caller) {
     this.limiter = limiter;
     this.costBytes = costBytes;
-    this.owner = owner;
+    this.caller = caller;
   }
 
   /// Reserves memory for data that is at hand.
@@ -62,7 +62,7 @@ public final class WriteMemory {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The write has ended"));
     }
-    acquisition = limiter.acquire(use, bytes, owner, maxWait);
+    acquisition = limiter.acquire(use, bytes, caller, maxWait);
     return acquisition.permit().mapEmpty();
   }
 

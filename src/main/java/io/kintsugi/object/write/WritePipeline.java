@@ -12,6 +12,7 @@ import io.kintsugi.object.encryption.CipherStream;
 import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
 
 /// Runs the steps common to all writes: acquire a session, check the quota, reserve memory, select
 /// origins, transfer the data and commit.
@@ -44,6 +45,9 @@ public final class WritePipeline {
 
     /// Commits the write, and releases the reservation only if the outcome is known.
     Future<A> commit(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
+
+    /// Returns whose turn the write takes when it has to wait for memory.
+    @Nullable String caller();
 
     /// Returns the memory that the source needs in addition to the writer's.
     default long memoryBytes() {
@@ -93,7 +97,9 @@ public final class WritePipeline {
 
   private Future<ObjectDataWriter.WriteResult> send(
       WriteJob job, Body<?> body, Bucket bucket, WriteSession.Reservation reservation) {
-    var memory = new WriteMemory(memoryLimiter, body.memoryBytes() + memoryBytes(job, bucket), "");
+    var memory =
+        new WriteMemory(
+            memoryLimiter, body.memoryBytes() + memoryBytes(job, bucket), body.caller());
     var writer = new ObjectDataWriter(context, job, bucket, reservation, memory);
     // Starting from a future ensures that a thrown exception also releases the memory.
     return Future.succeededFuture()

@@ -141,12 +141,13 @@ public final class ObjectResource {
             return new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info()));
           });
     }
-    var window = new DownloadWindow(env, httpRequest.http().connection());
+    var window = new DownloadWindow(env, httpRequest.http().connection(), httpRequest.caller());
     var bytes = window.source();
     return env.bus()
         .request(
             ObjectContract.GET_OBJECT,
-            new GetObject(bucket, key, null, ByteRange.ALL, bytes.ticket()))
+            new GetObject(
+                bucket, key, null, ByteRange.ALL, bytes.ticket(), null, httpRequest.caller()))
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
         .map(opened ->
             new RestResponse.Stream(RestResponse.OK, window, headers(key, opened.info())));
@@ -192,7 +193,8 @@ public final class ObjectResource {
                         condition,
                         body,
                         Map.of(),
-                        encryption.orElse(null))))
+                        encryption.orElse(null),
+                        httpRequest.caller())))
         .map(stored -> RestResponse.data(toJson(key, stored.info())));
   }
 

@@ -70,7 +70,7 @@ public final class TreeContentResource {
           });
     }
     var range = parseRange(httpRequest.header("Range"));
-    var window = new DownloadWindow(env, httpRequest.http().connection());
+    var window = new DownloadWindow(env, httpRequest.http().connection(), httpRequest.caller());
     var bytes = window.source();
     return env.bus()
         .request(TreeContract.READ_ENTRY, new ReadEntry(name, key, range, bytes.ticket()))

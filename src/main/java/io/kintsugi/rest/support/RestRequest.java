@@ -206,6 +206,15 @@ public final class RestRequest {
             .onComplete(_ -> task.run()));
   }
 
+  /// Returns the id of the credential, by which transfers share memory, or an empty string.
+  public String caller() {
+    return callerOf(principal);
+  }
+
+  public static String callerOf(@Nullable Principal principal) {
+    return principal == null ? "" : principal.credentialId();
+  }
+
   public boolean isHead() {
     return context != null && context.request().method().equals(HttpMethod.HEAD);
   }

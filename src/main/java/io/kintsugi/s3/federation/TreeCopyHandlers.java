@@ -185,7 +185,8 @@ public final class TreeCopyHandlers {
                 condition,
                 sink.offer(),
                 NewVersionAttributes.of(context),
-                encryption))
+                encryption,
+                context.caller()))
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
           RequestEncryption.addResponseHeaders(context, stored.info());
@@ -239,7 +240,8 @@ public final class TreeCopyHandlers {
                 number,
                 opened.lengthBytes(),
                 sink.offer(),
-                EncryptionHeaders.customerKey(context.head())))
+                EncryptionHeaders.customerKey(context.head()),
+                context.caller()))
         .onSuccess(stored -> RequestEncryption.addResponseHeaders(context, stored.encryption()))
         .map(stored -> new CopyResult(stored.etag(), env.clock().instant(), stored.checksum()));
   }
@@ -266,7 +268,8 @@ public final class TreeCopyHandlers {
                 source.versionId(),
                 range,
                 stream.ticket(),
-                customerKey))
+                customerKey,
+                context.caller()))
         .compose(opened -> {
           var result =
               ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)

@@ -35,7 +35,7 @@ public final class FormUploadHandler {
 
     /// Runs `work` with the memory that the body of the operation needs.
     Future<Void> withBodyMemory(
-        S3Exchange exchange, S3Operation operation, Supplier<Future<Void>> work);
+        S3RequestContext context, S3Operation operation, Supplier<Future<Void>> work);
 
     Future<Void> route(S3RequestContext context, S3Operation operation);
   }
@@ -72,7 +72,7 @@ public final class FormUploadHandler {
                 exchange, authorize(exchange, form, form.toPutRequest(post), hostBucket)))
         .compose(upload ->
             pipeline.withBodyMemory(
-                exchange,
+                upload.context(),
                 upload.put(),
                 () ->
                     reader

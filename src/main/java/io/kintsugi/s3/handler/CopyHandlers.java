@@ -166,7 +166,8 @@ public final class CopyHandlers {
             inherited,
             ObjectHeaders.parseCopyOptions(context.head()),
             EncryptionHeaders.sourceCustomerKey(context.head()),
-            RequestEncryption.forNewObject(context)));
+            RequestEncryption.forNewObject(context),
+            context.caller()));
   }
 
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
@@ -192,7 +193,8 @@ public final class CopyHandlers {
                         copy.number(),
                         context.exchange().id(),
                         EncryptionHeaders.sourceCustomerKey(head),
-                        EncryptionHeaders.customerKey(head))))
+                        EncryptionHeaders.customerKey(head),
+                        context.caller())))
             .map(stored -> {
               context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
               RequestEncryption.addResponseHeaders(context, stored.encryption());

@@ -236,7 +236,7 @@ public final class GetHandlers {
   private Future<Void> open(S3RequestContext context, ReadPlan plan, int attempt) {
     var exchange = context.exchange();
     var customerKey = EncryptionHeaders.customerKey(context.head());
-    var window = new DownloadWindow(env, exchange.request().connection());
+    var window = new DownloadWindow(env, exchange.request().connection(), context.caller());
     var source = window.source();
     exchange.onDisconnect(() ->
         source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
@@ -244,7 +244,13 @@ public final class GetHandlers {
     var range = plan.range();
     var request =
         new ObjectContract.GetObject(
-            get.bucket(), get.key(), get.versionId(), range, source.ticket(), customerKey);
+            get.bucket(),
+            get.key(),
+            get.versionId(),
+            range,
+            source.ticket(),
+            customerKey,
+            context.caller());
     // Starting from a future ensures that a thrown exception also cancels the stream.
     return Future.succeededFuture()
         .compose(_ -> objectSource.open(exchange, request))

@@ -89,7 +89,8 @@ public final class PutHandlers {
                             ReadPreconditions.parseWriteCondition(head),
                             sink.offer(),
                             attributes,
-                            encryption))
+                            encryption,
+                            context.caller()))
                     .map(stored -> {
                       VersionStateHeaders.addExpiration(context, put.key(), stored.info());
                       addVersionHeader(context.exchange(), stored.publicId());
@@ -136,7 +137,8 @@ public final class PutHandlers {
                             put.number(),
                             size,
                             sink.offer(),
-                            EncryptionHeaders.customerKey(context.head())))
+                            EncryptionHeaders.customerKey(context.head()),
+                            context.caller()))
                     .map(stored -> {
                       RequestEncryption.addResponseHeaders(context, stored.encryption());
                       return stored.etag();

@@ -22,6 +22,11 @@ public record S3RequestContext(
     return authenticated.head();
   }
 
+  /// Returns the access key, by which transfers share memory. It is empty for an anonymous request.
+  public String caller() {
+    return authenticated.principal().credentialId();
+  }
+
   /// Returns the URL of the request without its query, in the client's addressing style.
   public String url() {
     var host = head().headers().getOrDefault("host", "");

@@ -7,6 +7,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
 import io.kintsugi.object.support.TransferMemoryLimiter.Use;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -21,7 +22,8 @@ class TransferMemoryLimiterTest {
   private static final Duration MAX_WAIT = Duration.ofSeconds(20);
 
   private final SimulatedTime time = new SimulatedTime(null);
-  private final TransferMemoryLimiter limiter = new TransferMemoryLimiter(time, 64 * MIB);
+  private final TransferMemoryLimiter limiter =
+      new TransferMemoryLimiter(time, 64 * MIB, new SimpleMeterRegistry());
 
   private Future<Permit> acquire(Use use, long mebibytes) {
     return limiter.acquire(use, mebibytes * MIB, "", MAX_WAIT).permit();
@@ -130,15 +132,15 @@ class TransferMemoryLimiterTest {
   }
 
   @Test
-  void ownersTakeTurns() {
+  void callersTakeTurns() {
     var order = new ArrayList<String>();
     var blocker = acquire(Use.BRIEF, 64).result();
-    for (var owner : List.of("a", "a", "a", "a", "b", "b", "c")) {
+    for (var caller : List.of("a", "a", "a", "a", "b", "b", "c")) {
       limiter
-          .acquire(Use.BRIEF, 64 * MIB, owner, MAX_WAIT)
+          .acquire(Use.BRIEF, 64 * MIB, caller, MAX_WAIT)
           .permit()
           .onSuccess(permit -> {
-            order.add(owner);
+            order.add(caller);
             permit.release();
           });
     }
