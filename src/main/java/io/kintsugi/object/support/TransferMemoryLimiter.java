@@ -9,7 +9,9 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +53,7 @@ public final class TransferMemoryLimiter {
   private final long briefReserveBytes;
   private final Counter waits;
   private final Counter revocations;
-  private final long[] usedBytes = new long[Use.values().length];
+  private final Map<Use, Long> usedBytes = new EnumMap<>(Use.class);
   private final FairQueue<Waiter> briefQueue = new FairQueue<>();
   private final FairQueue<Waiter> writeQueue = new FairQueue<>();
   private final FairQueue<Waiter> clientWriteQueue = new FairQueue<>();
@@ -141,6 +143,8 @@ public final class TransferMemoryLimiter {
             withdraw.accept(KintsugiException.of(FailureCode.CANCELLED, "The transfer has ended")));
   }
 
+  /// A request for a permit.
+  ///
   /// @param cancel fails `permit` with CANCELLED if it is still awaited
   public record Acquisition(Future<Permit> permit, Runnable cancel) {}
 
@@ -273,12 +277,12 @@ public final class TransferMemoryLimiter {
   }
 
   private long used(Use use) {
-    return usedBytes[use.ordinal()];
+    return usedBytes.getOrDefault(use, 0L);
   }
 
   long usedBytes() {
     long totalBytes = 0;
-    for (long bytes : usedBytes) {
+    for (long bytes : usedBytes.values()) {
       totalBytes += bytes;
     }
     return totalBytes;
@@ -302,7 +306,7 @@ public final class TransferMemoryLimiter {
     }
 
     private void setHeldBytes(long bytes) {
-      usedBytes[use.ordinal()] += bytes - heldBytes;
+      usedBytes.merge(use, bytes - heldBytes, Long::sum);
       heldBytes = bytes;
     }
 

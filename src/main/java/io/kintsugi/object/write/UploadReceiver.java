@@ -33,6 +33,8 @@ public final class UploadReceiver {
 
   private static final int REPLAY_BYTES = 256 * 1024;
 
+  /// How uploads are staged.
+  ///
   /// @param segmentBytes the size of a staged segment; a multiple of 256 KiB
   public record Staging(Supplier<SpoolFile> spools, Counter stagedBytes, long segmentBytes) {
     public static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
