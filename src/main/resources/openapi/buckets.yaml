@@ -61,6 +61,7 @@ paths:
     get:
       operationId: getDurability
       summary: Get the number of further shard losses that each bucket tolerates
+      description: Fails with 503 while the catalog counts its objects after an upgrade, a rebuild or a mass change.
       tags: [buckets]
       x-permission: monitoring:read
       responses:

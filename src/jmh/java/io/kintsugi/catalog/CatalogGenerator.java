@@ -212,6 +212,8 @@ final class CatalogGenerator {
     connection.setAutoCommit(false);
     execute("TRUNCATE " + table);
     executeAll(drops);
+    // The TRUNCATE has reset the counters, so the rows need not be queued for them.
+    execute("SET LOCAL session_replication_role = replica");
     var out =
         new CopyWriter(
             connection

@@ -64,7 +64,8 @@ public final class CatalogScalingBenchmark {
   private static final String SIZES =
       """
       SELECT relname, reltuples::bigint, pg_table_size(oid), pg_indexes_size(oid) FROM pg_class
-       WHERE relname IN ('object', 'version', 'segment', 'location') AND relkind = 'r' ORDER BY 1
+       WHERE relname IN ('object', 'version', 'segment', 'location', 'counted_owner')
+         AND relkind = 'r' ORDER BY 1
       """;
 
   private final CatalogFixture catalog;
@@ -93,7 +94,9 @@ public final class CatalogScalingBenchmark {
         Files.createFile(loaded);
       }
       var server = EmbeddedPgServer.start(directory);
-      try (var catalog = new CatalogFixture(server.address(), new JsonObject())) {
+      try (var catalog =
+          new CatalogFixture(server.address(), new JsonObject().put("counterPauseMillis", 1_000))) {
+        awaitCounters(catalog);
         new CatalogScalingBenchmark(catalog, directory, objects).run(parts);
       } finally {
         server.stop();
@@ -103,6 +106,15 @@ public final class CatalogScalingBenchmark {
         TestPostgres.remove(directory);
       }
     }
+  }
+
+  /// The first start counts the loaded objects, like one after an upgrade.
+  private static void awaitCounters(CatalogFixture catalog) throws InterruptedException {
+    long startNanos = System.nanoTime();
+    while (catalog.sql("SELECT count(recount_after) FROM counter_state") > 0) {
+      Thread.sleep(Duration.ofSeconds(1));
+    }
+    System.out.printf("Counters ready after %.0f s%n", (System.nanoTime() - startNanos) / 1e9);
   }
 
   private static void load(Path directory, int objects) throws SQLException {
@@ -328,6 +340,9 @@ public final class CatalogScalingBenchmark {
   private void measureReports() throws IOException {
     measureOnce("usage by origin", CatalogRegistryContract.COUNT_USAGE, new CountUsage());
     measureOnce("durability report", CatalogContract.GET_DURABILITY, new GetDurability());
+    catalog.downOrigins.add("o0");
+    measureOnce("the same, one disk down", CatalogContract.GET_DURABILITY, new GetDurability());
+    catalog.downOrigins.clear();
   }
 
   /// Also prints CPU times, which depend less on other load than the duration of a long query.

@@ -10,6 +10,7 @@ import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.catalog.changelog.VerdictFollower;
 import io.kintsugi.catalog.cluster.CatalogClusterHandlers;
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
@@ -64,6 +65,7 @@ import org.slf4j.LoggerFactory;
 /// - `leaseMillis`: the lease of write sessions (one minute)
 /// - `singletonLeaseMillis`: the lease of services that run on one node (ten seconds)
 /// - `idleTimeoutMillis`: how long commits and lookups wait for a silent database (one minute)
+/// - `counterPauseMillis`: the pause between background updates of the counters (one second)
 /// - `embedded`: whether the database is the node's own, whose integrity it checks
 /// - `damage`: what the check at startup has found; the catalog then stays fenced
 /// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
@@ -114,6 +116,7 @@ public final class CatalogVerticle extends VerticleBase {
   private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
 
   private static final long DEFAULT_SINGLETON_LEASE_MILLIS = 10_000;
+  private static final long DEFAULT_COUNTER_PAUSE_MILLIS = 1_000;
   private static final long DEFAULT_IDLE_TIMEOUT_MILLIS = 60_000;
 
   private final List<Pool> pools = new ArrayList<>();
@@ -263,7 +266,8 @@ public final class CatalogVerticle extends VerticleBase {
     integrity.start();
     var dispatcher = new CatalogDispatcher(env, fence, changeLog);
     var origins = new OriginRepository(db, env, fence);
-    CatalogBucketHandlers.register(dispatcher, databases, config);
+    var counters = new CounterUpdater(db);
+    CatalogBucketHandlers.register(dispatcher, databases, counters, config);
     CatalogObjectHandlers.register(dispatcher, databases, integrity, config);
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
@@ -272,7 +276,11 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogGcHandlers.register(dispatcher, databases, integrity, config);
     CatalogRecoveryHandlers.register(dispatcher, databases, integrity);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
-    CatalogOriginHandlers.register(dispatcher, databases, origins);
+    CatalogOriginHandlers.register(dispatcher, databases, origins, counters);
+    counters.start(
+        env,
+        Duration.ofMillis(config.getLong("counterPauseMillis", DEFAULT_COUNTER_PAUSE_MILLIS)),
+        () -> fence.state().isUnfenced());
     // Handlers look up the settings that can be reloaded each time they need them.
     ReloadHandler.register(env, "catalog", next -> Future.succeededFuture(config.mergeIn(next)));
     var policies = new PolicyRepository(db);

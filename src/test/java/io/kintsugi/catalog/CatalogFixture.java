@@ -91,6 +91,8 @@ public final class CatalogFixture implements AutoCloseable {
             .put("originCount", 8)
             .put("leaseMillis", LEASE_MILLIS)
             .put("singletonLeaseMillis", LEASE_MILLIS)
+            // Background transactions would disturb tests that watch commits or transaction ids.
+            .put("counterPauseMillis", Duration.ofHours(1).toMillis())
             .mergeIn(config);
     await(
         vertx.deployVerticle(new CatalogVerticle(), new DeploymentOptions().setConfig(fullConfig)));

@@ -169,7 +169,7 @@ class CatalogRebuildIT {
   }
 
   /// Applies random operations of every kind to a catalog.
-  private static final class RandomWorkload {
+  static final class RandomWorkload {
     private final CatalogFixture catalog;
     private final Random random;
     private final List<String> sessions = new ArrayList<>();
@@ -623,6 +623,7 @@ class CatalogRebuildIT {
         assertThat(catalog.call(CatalogContract.LIST_BUCKETS, new ListBuckets()))
             .as("quotas and usage")
             .isEqualTo(buckets);
+        CounterAudit.assertReportsMatchRecount(catalog);
         catalog.bus.handle(
             JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(last)));
         catalog.createBucket("after");

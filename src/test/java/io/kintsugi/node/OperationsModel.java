@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.catalog.BucketUsageAudit;
+import io.kintsugi.catalog.CounterAudit;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -437,6 +438,8 @@ final class OperationsModel implements AutoCloseable {
     }
     credentials.assertMatches(node);
     assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
+    eventually(() ->
+        assertThat(database.query(CounterAudit.MISMATCHES)).as("placement counters").isEmpty());
     assertThat(rest.get(ORIGINS).path("origins").findValuesAsText("id"))
         .containsExactlyInAnyOrderElementsOf(currentOrigins());
   }

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.bucket;
 import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.catalog.object.RetentionCap;
@@ -15,9 +16,16 @@ public final class CatalogBucketHandlers {
   private CatalogBucketHandlers() {}
 
   public static void register(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CounterUpdater counters,
+      JsonObject config) {
     registerBuckets(dispatcher, databases, config);
     registerDocuments(dispatcher, databases, RetentionCap.of(config));
+    dispatcher.handle(
+        CatalogContract.GET_DURABILITY,
+        CHECK_FENCE,
+        new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
   }
 
   private static void registerBuckets(
@@ -46,10 +54,6 @@ public final class CatalogBucketHandlers {
         CatalogContract.DELETE_BUCKET,
         JOURNAL_SYNC,
         request -> dispatcher.invalidateDocuments(request.name(), buckets.delete(request)));
-    dispatcher.handle(
-        CatalogContract.GET_DURABILITY,
-        CHECK_FENCE,
-        new DurabilityReportQuery(databases.counts(), dispatcher.env())::get);
   }
 
   private static void registerDocuments(

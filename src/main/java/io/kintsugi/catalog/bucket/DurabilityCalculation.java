@@ -2,21 +2,25 @@ package io.kintsugi.catalog.bucket;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.catalog.counter.CounterUpdater;
+import io.kintsugi.catalog.counter.SegmentPlacement;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,64 +28,44 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Computes one durability report in a single pass over the live versions.
+/// Computes one durability report from the counts of versions by placement.
 ///
-/// It reads them in pages, so neither memory, temporary files nor the age of a snapshot grow with
-/// the catalog. A key that is overwritten between two pages may be counted twice or not at all.
+/// It reads them in pages of one snapshot, so its memory does not grow with their number.
 final class DurabilityCalculation {
-  private static final int SEGMENTS_PER_PAGE = 2_000;
+  private static final int PLACEMENTS_PER_PAGE = 5_000;
 
-  private static final UUID MIN_UUID = new UUID(0, 0);
-
-  /// Returns one row per segment, ordered by version. `$3` are the readable origins, `$4` their
-  /// incarnations if they are ready, and `$5` the unreachable ones. A page ends after `$2`
-  /// segments, but never within a version.
-  private static final String PAGE =
+  private static final String BUCKETS =
       """
-      SELECT v.version_id, v.bucket_id, v.size_bytes, v.more, s.k, l.copies, l.unreachable,
-             greatest(s.verified, l.covered), CASE WHEN s.format = 1 THEN s.size_bytes ELSE 0 END
-        FROM (SELECT *, lead(true, 1, false) OVER w AS more, sum(weight) OVER w - weight AS before
-                FROM (SELECT version_id, bucket_id, size_bytes, greatest(segments, 1) AS weight
-                        FROM version WHERE version_id > $1 AND deleted_seq IS NULL AND NOT marker
-                       ORDER BY version_id LIMIT $2::bigint + 1) page
-              WINDOW w AS (ORDER BY version_id ROWS UNBOUNDED PRECEDING)) v
-        LEFT JOIN LATERAL (
-          SELECT write_id, partition_id, k, created, verified, format, size_bytes FROM segment
-           WHERE write_id = v.version_id AND owner_id = v.version_id AND live
-          UNION ALL
-          SELECT write_id, partition_id, k, created, verified, format, size_bytes FROM segment
-           WHERE owner_id = v.version_id AND owner_id <> write_id AND live) s ON true
-        LEFT JOIN LATERAL (
-          SELECT array_agg(l.attempt_id::text || l.shard_index) AS copies
-            FROM heal_task t JOIN heal_damage l USING (task_id)
-           WHERE t.write_id = s.write_id AND t.state = 'open') damaged ON true
-        LEFT JOIN LATERAL (
-          SELECT array_agg((origin - 1) * %d + shard_index)
-                   FILTER (WHERE intact AND origin_incarnation = ($4::text[])[origin]) AS copies,
-                 array_agg(origin_id) FILTER (WHERE intact AND origin_id = ANY ($5::text[]))
-                   AS unreachable,
-                 CASE WHEN count(covered) = count(*) THEN min(covered) END AS covered
-            FROM (SELECT l.origin_id, l.origin_incarnation, l.shard_index,
-                         array_position($3::text[], l.origin_id) AS origin,
-                         l.state = 'landed' AND (damaged.copies IS NULL
-                           OR l.attempt_id::text || l.shard_index <> ALL (damaged.copies)) AS intact,
-                         -- A partition scan covers shard files, but not packed shards.
-                         CASE WHEN l.container IS NULL THEN (
-                           SELECT at FROM coverage c
-                            WHERE c.partition_id = s.partition_id AND c.origin_id = l.origin_id
-                              AND c.depth = 'deep' AND c.at >= s.created
-                         ) ELSE (
-                           SELECT at FROM pack_coverage p
-                            WHERE p.origin_id = l.origin_id AND p.pack = l.container
-                              AND p.depth = 'deep' AND p.at >= s.created) END AS covered
-                    FROM location l WHERE l.write_id = s.write_id OFFSET 0) shard) l ON true
-       WHERE v.before < $2::bigint ORDER BY v.version_id
-      """
-          .formatted(LossTolerance.MAX_SHARDS);
+      SELECT bucket_id, name, k, m,
+             EXISTS (SELECT FROM bucket_document d WHERE d.bucket = b.name AND d.kind = $1),
+             (SELECT nullif(min(verified), '-infinity') FROM counted_owner c
+               WHERE c.bucket_id = b.bucket_id)
+        FROM bucket b
+      """;
 
-  private final Database db;
+  /// A page ends after `$2` placements, but never within a group of versions.
+  private static final String GROUPS =
+      """
+      SELECT group_id, bucket_id, placement_ids, versions, size_bytes, untagged_bytes
+        FROM (SELECT *, sum(cardinality(placement_ids)) OVER (ORDER BY group_id ROWS UNBOUNDED PRECEDING)
+                          - cardinality(placement_ids) AS before
+                FROM version_count WHERE group_id > $1 ORDER BY group_id LIMIT $2) page
+       WHERE before < $2 ORDER BY group_id
+      """;
+
+  private static final String PLACEMENTS =
+      "SELECT placement_id, placement FROM placement_count WHERE placement_id = ANY($1::uuid[])";
+
+  /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
+  private record Redundancy(int domains, int nodes, int zones, List<String> unreachableOrigins) {}
+
+  /// Stands for the data of a version without segments.
+  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of());
+
   private final List<OriginState> readable;
   private final List<String> readableIds;
   private final Instant startedAt;
@@ -90,14 +74,13 @@ final class DurabilityCalculation {
   private final @Nullable LossTolerance byZone;
   private final Map<Integer, BucketTotals> totalsByBucket = new HashMap<>();
   private final @Nullable String[] incarnations;
-  private final List<String> unreachableIds = new ArrayList<>();
+  private final Set<String> unreachableIds = new HashSet<>();
   private final Promise<DurabilityReport> report = Promise.promise();
+  private UUID lastGroupId = new UUID(0, 0);
   private boolean replaced;
 
   /// @param pool all origins, including those that are down
-  DurabilityCalculation(
-      Database db, List<OriginState> pool, List<OriginState> readable, Instant startedAt) {
-    this.db = db;
+  DurabilityCalculation(List<OriginState> pool, List<OriginState> readable, Instant startedAt) {
     this.readable = readable;
     this.startedAt = startedAt;
     readableIds = readable.stream().map(OriginState::id).toList();
@@ -128,27 +111,36 @@ final class DurabilityCalculation {
     return origin.attachedNode() == null ? "domain " + origin.domain() : "node " + origin.node();
   }
 
-  Future<DurabilityReport> start() {
-    var buckets =
-        db.query(
-            "SELECT bucket_id, name, k, m, EXISTS (SELECT FROM bucket_document d WHERE d.bucket = b.name"
-                + " AND d.kind = $1) FROM bucket b",
-            BucketDocumentKind.ENCRYPTION.storedName());
-    var origins =
-        db.query(
-            "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
-    Future.all(buckets, origins)
-        .andThen(loaded -> {
-          if (loaded.succeeded()) {
-            buckets
-                .result()
-                .forEach(row -> totalsByBucket.put(row.getInteger(0), new BucketTotals(row)));
-            origins.result().forEach(this::addOrigin);
-            readPage(MIN_UUID);
+  Future<DurabilityReport> start(CounterUpdater counters) {
+    counters
+        .read(this::calculate)
+        .onSuccess(result -> {
+          if (!replaced) {
+            report.tryComplete(result);
           }
         })
         .onFailure(report::tryFail);
     return report.future();
+  }
+
+  /// Starts afresh, because the transaction may be a retry.
+  private Future<DurabilityReport> calculate(SqlConnection tx) {
+    totalsByBucket.clear();
+    lastGroupId = new UUID(0, 0);
+    var buckets = Database.run(tx, BUCKETS, BucketDocumentKind.ENCRYPTION.storedName());
+    var origins =
+        Database.run(
+            tx,
+            "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
+    return Future.all(buckets, origins)
+        .compose(_ -> {
+          buckets
+              .result()
+              .forEach(row -> totalsByBucket.put(row.getInteger(0), new BucketTotals(row)));
+          origins.result().forEach(this::addOrigin);
+          return SequentialFutures.repeat(() -> addNextPage(tx));
+        })
+        .map(_ -> toReport());
   }
 
   /// Stops reading and responds with another report instead.
@@ -166,57 +158,65 @@ final class DurabilityCalculation {
     }
   }
 
-  private void readPage(UUID after) {
-    db.withGenericPlans()
-        .inTransaction(tx ->
-            Database.run(
-                tx,
-                PAGE,
-                after,
-                (long) SEGMENTS_PER_PAGE,
-                readableIds.toArray(String[]::new),
-                incarnations,
-                unreachableIds.toArray(String[]::new)))
-        .andThen(page -> {
-          if (page.succeeded() && !replaced) {
-            addPage(page.result());
+  /// Returns whether there may be another page.
+  private Future<Boolean> addNextPage(SqlConnection tx) {
+    return Database.run(tx, GROUPS, lastGroupId, (long) PLACEMENTS_PER_PAGE)
+        .compose(groups -> {
+          if (groups.size() == 0 || replaced) {
+            return Future.succeededFuture(false);
           }
-        })
-        .onFailure(report::tryFail);
+          var ids = new HashSet<UUID>();
+          groups.forEach(group -> ids.addAll(List.of(group.getArrayOfUUIDs("placement_ids"))));
+          return Database.run(tx, PLACEMENTS, (Object) ids.toArray(UUID[]::new))
+              .map(placements -> {
+                addGroups(groups, placements);
+                return true;
+              });
+        });
   }
 
-  private void addPage(RowSet<Row> rows) {
-    var segments = new ArrayList<Row>();
-    for (var row : rows) {
-      if (!segments.isEmpty() && !segments.getFirst().getUUID(0).equals(row.getUUID(0))) {
-        addVersion(segments);
-        segments.clear();
+  private void addGroups(RowSet<Row> groups, RowSet<Row> placements) {
+    var byPlacement = new HashMap<UUID, Redundancy>();
+    for (var row : placements) {
+      byPlacement.put(row.getUUID(0), evaluate(SegmentPlacement.parse(row.getString(1))));
+    }
+    for (var group : groups) {
+      lastGroupId = group.getUUID("group_id");
+      var totals = totalsByBucket.get(group.getInteger("bucket_id"));
+      if (totals != null) {
+        var segments =
+            Stream.of(group.getArrayOfUUIDs("placement_ids"))
+                .map(id -> byPlacement.getOrDefault(id, UNREADABLE))
+                .toList();
+        totals.add(group, segments.isEmpty() ? List.of(UNREADABLE) : segments);
       }
-      segments.add(row);
-    }
-    if (!segments.isEmpty()) {
-      addVersion(segments);
-    }
-    if (!segments.isEmpty() && segments.getFirst().getBoolean(3)) {
-      readPage(segments.getFirst().getUUID(0));
-    } else {
-      report.tryComplete(toReport());
     }
   }
 
-  private void addVersion(List<Row> segments) {
-    var totals = totalsByBucket.get(segments.getFirst().getInteger(1));
-    if (totals == null) {
-      // The bucket is newer than this calculation.
-      return;
+  private Redundancy evaluate(SegmentPlacement placement) {
+    var usable = IntStream.builder();
+    var unreachable = new ArrayList<String>();
+    for (int shard = 0; shard < placement.shards().size(); shard++) {
+      for (var copy : placement.shards().get(shard)) {
+        if (copy.damaged()) {
+          continue;
+        }
+        int origin = readableIds.indexOf(copy.originId());
+        if (origin >= 0 && copy.incarnation().equals(incarnations[origin])) {
+          usable.add(origin * LossTolerance.MAX_SHARDS + shard);
+        } else if (unreachableIds.contains(copy.originId())) {
+          unreachable.add(copy.originId());
+        }
+      }
     }
-    int redundancy = Integer.MAX_VALUE;
-    for (var segment : segments) {
-      redundancy = Math.min(redundancy, totals.addSegment(segment));
-    }
-    totals.objects++;
-    totals.bytes += segments.getFirst().getLong(2);
-    totals.objectsByRedundancy.merge(Math.max(-1, redundancy), 1L, Long::sum);
+    var copies = usable.build().toArray();
+    int k = placement.dataShards();
+    int spare = LossTolerance.spareShards(k, copies);
+    return new Redundancy(
+        byDomain == null ? spare : byDomain.toleratedLosses(k, copies),
+        byNode == null ? spare : byNode.toleratedLosses(k, copies),
+        byZone == null ? spare : byZone.toleratedLosses(k, copies),
+        unreachable);
   }
 
   private DurabilityReport toReport() {
@@ -236,13 +236,12 @@ final class DurabilityCalculation {
     final String name;
     final ErasureLayout layout;
     final boolean encryptsByDefault;
+    final @Nullable Instant oldestVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
     long bytes;
     long untaggedBytes;
-    boolean allVerified = true;
-    Instant oldestVerified = Instant.MAX;
     int nodeLosses = Integer.MAX_VALUE;
     int zoneLosses = Integer.MAX_VALUE;
 
@@ -250,32 +249,24 @@ final class DurabilityCalculation {
       name = requireNonNull(bucket.getString(1));
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
       encryptsByDefault = bucket.getBoolean(4);
+      var verified = bucket.getOffsetDateTime(5);
+      oldestVerified = verified == null ? null : verified.toInstant();
     }
 
-    /// Returns the segment's redundancy. A version without segments counts as unreadable.
-    int addSegment(Row row) {
-      int k = row.getValue(4) == null ? 1 : row.getInteger(4);
-      var boxed = row.getValue(5) == null ? new Integer[0] : row.getArrayOfIntegers(5);
-      var copies = new int[boxed.length];
-      Arrays.setAll(copies, i -> boxed[i]);
-      if (row.getValue(6) != null) {
-        unreachableOrigins.addAll(List.of(row.getArrayOfStrings(6)));
+    /// Adds a group of versions, each of which has segments with all of these redundancies.
+    void add(Row group, List<Redundancy> segments) {
+      int domainLosses = Integer.MAX_VALUE;
+      for (var segment : segments) {
+        domainLosses = Math.min(domainLosses, segment.domains());
+        nodeLosses = Math.min(nodeLosses, segment.nodes());
+        zoneLosses = Math.min(zoneLosses, segment.zones());
+        unreachableOrigins.addAll(segment.unreachableOrigins());
       }
-      untaggedBytes += row.getLong(8);
-      var verified = row.getOffsetDateTime(7);
-      allVerified &= verified != null;
-      if (verified != null && verified.toInstant().isBefore(oldestVerified)) {
-        oldestVerified = verified.toInstant();
-      }
-      if (byNode != null) {
-        nodeLosses = Math.min(nodeLosses, byNode.toleratedLosses(k, copies));
-      }
-      if (byZone != null) {
-        zoneLosses = Math.min(zoneLosses, byZone.toleratedLosses(k, copies));
-      }
-      return byDomain == null
-          ? LossTolerance.spareShards(k, copies)
-          : byDomain.toleratedLosses(k, copies);
+      long versions = group.getLong("versions");
+      objects += versions;
+      bytes += group.getLong("size_bytes");
+      untaggedBytes += group.getLong("untagged_bytes");
+      objectsByRedundancy.merge(Math.max(-1, domainLosses), versions, Long::sum);
     }
 
     BucketDurability toDurability() {
@@ -288,10 +279,10 @@ final class DurabilityCalculation {
           bytes,
           objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
           histogram,
-          objects > 0 && allVerified ? oldestVerified : null,
+          oldestVerified,
           List.copyOf(unreachableOrigins),
-          reported(nodeLosses),
-          reported(zoneLosses),
+          byNode == null ? null : reported(nodeLosses),
+          byZone == null ? null : reported(zoneLosses),
           encryptsByDefault,
           untaggedBytes);
     }

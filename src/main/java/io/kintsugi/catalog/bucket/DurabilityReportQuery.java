@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.bucket;
 
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
@@ -27,6 +28,7 @@ public final class DurabilityReportQuery {
   private static final long LIST_ORIGINS_TIMEOUT_MILLIS = 5_000;
 
   private final Database db;
+  private final CounterUpdater counters;
   private final RuntimeEnvironment env;
   private @Nullable Computation latest;
 
@@ -36,8 +38,9 @@ public final class DurabilityReportQuery {
   /// The last successful computation; cleared when the set of readable origins changes.
   private @Nullable Computation lastSuccessful;
 
-  public DurabilityReportQuery(Database db, RuntimeEnvironment env) {
+  public DurabilityReportQuery(Database db, CounterUpdater counters, RuntimeEnvironment env) {
     this.db = db;
+    this.counters = counters;
     this.env = env;
   }
 
@@ -57,11 +60,19 @@ public final class DurabilityReportQuery {
     }
   }
 
-  /// Returns the report for the currently readable origins. An expensive report is reused while
+  /// Returns the report for the currently readable origins, or fails with UNAVAILABLE while the
+  /// counters are far behind.
+  ///
+  /// A report is expensive only if there are very many distinct placements. It is then reused while
   /// those origins are unchanged and no heal task shows lower redundancy than its weakest bucket.
   public Future<DurabilityReport> get(GetDurability request) {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_ORIGINS_TIMEOUT_MILLIS)
+    return counters
+        .catchUp()
+        .compose(_ -> counters.refreshVerification())
+        .compose(_ ->
+            env.bus()
+                .request(
+                    OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_ORIGINS_TIMEOUT_MILLIS))
         .compose(origins -> {
           pool = origins.origins();
           var readableOrigins = filterReadable(origins);
@@ -114,12 +125,12 @@ public final class DurabilityReportQuery {
   }
 
   private Future<DurabilityReport> compute(List<OriginState> readableOrigins) {
-    var calculation = new DurabilityCalculation(db, pool, readableOrigins, env.clock().instant());
+    var calculation = new DurabilityCalculation(pool, readableOrigins, env.clock().instant());
     var computation = new Computation(calculation, readableOrigins, env.nanos());
     latest = computation;
     computation.report =
         calculation
-            .start()
+            .start(counters)
             .onComplete(result -> {
               computation.durationNanos = env.nanos() - computation.startNanos;
               if (result.succeeded() && latest == computation) {

@@ -6,6 +6,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_NODE;
 
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
@@ -18,14 +19,21 @@ public final class CatalogOriginHandlers {
   private CatalogOriginHandlers() {}
 
   public static void register(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, OriginRepository origins) {
-    registerIdentities(dispatcher, databases, origins);
-    registerRegistry(dispatcher, databases);
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      OriginRepository origins,
+      CounterUpdater counters) {
+    var usage = new OriginUsageQuery(counters);
+    registerIdentities(dispatcher, databases, origins, usage);
+    registerRegistry(dispatcher, databases, usage);
     registerOutages(dispatcher, databases);
   }
 
   private static void registerIdentities(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, OriginRepository origins) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      OriginRepository origins,
+      OriginUsageQuery usage) {
     dispatcher.handle(CatalogOriginContract.GET_CLUSTER, IGNORE_FENCE, origins::getCluster);
     dispatcher.handle(CatalogOriginContract.LIST_ORIGIN_ROWS, IGNORE_FENCE, origins::list);
     // Cannot wait for the journal, which needs an origin to exist first. Origin markers hold the
@@ -43,10 +51,11 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(
         CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS,
         IGNORE_FENCE,
-        new UnconfiguredOriginQuery(databases.general(), databases.counts())::list);
+        new UnconfiguredOriginQuery(databases.general(), usage)::list);
   }
 
-  private static void registerRegistry(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerRegistry(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, OriginUsageQuery usage) {
     var definitions = new OriginDefinitionRepository(databases.general());
     dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, IGNORE_FENCE, definitions::list);
     var recorded = new RecordedOriginRepository(databases.general());
@@ -63,12 +72,11 @@ public final class CatalogOriginHandlers {
         CatalogRegistryContract.GET_HEALTH_OVERRIDE, IGNORE_FENCE, healthOverrides::get);
     dispatcher.handle(
         CatalogRegistryContract.SAVE_HEALTH_OVERRIDE, IGNORE_FENCE, healthOverrides::save);
-    var drains = new DrainRepository(databases.general());
+    var drains = new DrainRepository(databases.general(), usage);
     dispatcher.handle(CatalogRegistryContract.SAVE_DRAIN, JOURNAL_ASYNC, drains::save);
     dispatcher.handle(CatalogRegistryContract.ENQUEUE_MOVES, CHECK_FENCE, drains::enqueueMoves);
-    var drainCounts = new DrainRepository(databases.counts());
-    dispatcher.handle(CatalogRegistryContract.LIST_DRAINS, IGNORE_FENCE, drainCounts::list);
-    dispatcher.handle(CatalogRegistryContract.COUNT_USAGE, CHECK_FENCE, drainCounts::countUsage);
+    dispatcher.handle(CatalogRegistryContract.LIST_DRAINS, IGNORE_FENCE, drains::list);
+    dispatcher.handle(CatalogRegistryContract.COUNT_USAGE, CHECK_FENCE, _ -> usage.countUsage());
   }
 
   private static void registerOutages(CatalogDispatcher dispatcher, CatalogDatabases databases) {

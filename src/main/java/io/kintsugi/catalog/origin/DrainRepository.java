@@ -11,26 +11,22 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.SegmentSql;
+import io.kintsugi.catalog.origin.OriginUsageQuery.SoleCopies;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.DrainState;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.OffsetDateTime;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -60,8 +56,8 @@ public final class DrainRepository {
                                    AND d.attempt_id = x.attempt_id))
           """;
 
-  /// Counts each origin's sole copies. Copies on origins that are merely down do not count here
-  /// either.
+  /// Counts each origin's sole copies before it is removed, which must not rely on the counters.
+  /// Copies on origins that are merely down do not count here either.
   static final String COUNT_REMAINING =
       "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
@@ -205,31 +201,17 @@ public final class DrainRepository {
       """
           + ADD_TOTALS;
 
-  private static final String USAGE =
-      """
-      SELECT origin_id, sum(bytes) FILTER (WHERE live)::bigint,
-             sum(bytes) FILTER (WHERE NOT live)::bigint, sum(shards) FILTER (WHERE live)::bigint
-        FROM (SELECT l.origin_id, s.live, sum(l.length) AS bytes, count(*) AS shards
-                FROM location l JOIN segment s USING (write_id)
-               WHERE l.state = 'landed' GROUP BY 1, 2
-              UNION ALL
-              SELECT origin_id, false, sum(length), 0 FROM garbage_shard GROUP BY 1) u
-       GROUP BY origin_id ORDER BY origin_id
-      """;
-
   private final Database db;
+  private final OriginUsageQuery usage;
 
   /// The position of the segment scan, by cause.
   private final Map<HealCause, Cursor> cursors = new HashMap<>();
 
-  private @Nullable RemainingQuery remainingQuery;
-
   private record Cursor(List<String> sourceOriginIds, UUID writeId) {}
 
-  private record RemainingQuery(List<String> ids, Future<RowSet<Row>> remaining) {}
-
-  public DrainRepository(Database db) {
+  DrainRepository(Database db, OriginUsageQuery usage) {
     this.db = db;
+    this.usage = usage;
   }
 
   public Future<DrainList> list(ListDrains request) {
@@ -237,47 +219,29 @@ public final class DrainRepository {
         .compose(rows -> {
           var ids = SqlRows.map(rows, row -> row.getString("origin_id"));
           return request.countRemaining() && !ids.isEmpty()
-              ? countRemaining(ids).map(remaining -> toDrains(rows, remaining))
-              : Future.succeededFuture(toDrains(rows, null));
+              ? usage.countRemaining(ids).map(left -> toDrains(rows, left, SoleCopies.NONE))
+              : Future.succeededFuture(toDrains(rows, Map.of(), SoleCopies.UNKNOWN));
         });
   }
 
-  /// Concurrent callers share one query.
-  private Future<RowSet<Row>> countRemaining(List<String> ids) {
-    var running = remainingQuery;
-    if (running != null && running.ids().equals(ids) && !running.remaining().isComplete()) {
-      return running.remaining();
-    }
-    var query =
-        new RemainingQuery(ids, db.query(COUNT_REMAINING, (Object) ids.toArray(String[]::new)));
-    remainingQuery = query;
-    return query.remaining();
-  }
-
-  private static DrainList toDrains(RowSet<Row> rows, @Nullable RowSet<Row> remaining) {
-    var drains = new ArrayList<Drain>();
-    for (var row : rows) {
-      var id = row.getString("origin_id");
-      long segments = remaining == null ? -1 : 0;
-      long bytes = segments;
-      for (var count : remaining == null ? List.<Row>of() : remaining) {
-        if (count.getString(0).equals(id)) {
-          segments = count.getLong(1);
-          bytes = count.getLong(2);
-        }
-      }
-      drains.add(
-          new Drain(
-              id,
-              LabeledEnum.parse(DrainState.class, row.getString("state")),
-              row.getString("target_origin_id"),
-              row.getOffsetDateTime("started_at").toInstant(),
-              segments,
-              bytes,
-              row.getLong("moved_segments"),
-              row.getLong("moved_bytes")));
-    }
-    return new DrainList(drains);
+  private static DrainList toDrains(
+      RowSet<Row> rows, Map<String, SoleCopies> remaining, SoleCopies otherwise) {
+    return new DrainList(
+        SqlRows.map(
+            rows,
+            row -> {
+              var id = row.getString("origin_id");
+              var left = remaining.getOrDefault(id, otherwise);
+              return new Drain(
+                  id,
+                  LabeledEnum.parse(DrainState.class, row.getString("state")),
+                  row.getString("target_origin_id"),
+                  row.getOffsetDateTime("started_at").toInstant(),
+                  left.shards(),
+                  left.bytes(),
+                  row.getLong("moved_segments"),
+                  row.getLong("moved_bytes"));
+            }));
   }
 
   public Future<DrainList> save(SaveDrain request) {
@@ -396,25 +360,5 @@ public final class DrainRepository {
   /// Counts the shards of a segment that a restripe replaced as moved.
   public static Future<?> recordRestripe(SqlConnection tx, UUID oldWriteId) {
     return Database.run(tx, ADD_RESTRIPE_PROGRESS, oldWriteId);
-  }
-
-  public Future<UsageList> countUsage(CountUsage request) {
-    return db.query(USAGE)
-        .map(rows -> {
-          var usages =
-              SqlRows.map(
-                  rows,
-                  row ->
-                      new OriginUsage(
-                          row.getString(0),
-                          new SpaceUsage(
-                              longOrZero(row, 1), longOrZero(row, 2), longOrZero(row, 3))));
-          return new UsageList(usages);
-        });
-  }
-
-  private static long longOrZero(Row row, int column) {
-    var value = row.getLong(column);
-    return value == null ? 0 : value;
   }
 }

@@ -9,9 +9,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.IntStream;
 
 /// Finds the origins that are in use but have neither a runtime definition nor an owner.
@@ -32,22 +30,12 @@ final class UnconfiguredOriginQuery {
        ORDER BY origin_id
       """;
 
-  private static final String HAS_SOLE_COPY =
-      "SELECT FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id)"
-          + " WHERE "
-          + DrainRepository.IS_SOLE_COPY
-          + " LIMIT 1";
-
   private final Database db;
-  private final Database countsDb;
+  private final OriginUsageQuery usage;
 
-  /// Proving that an origin has no sole copy reads all of its locations, so callers share a running
-  /// check. That result is kept, because an origin without a host receives no shards.
-  private final Map<String, Future<Boolean>> soleCopyChecks = new HashMap<>();
-
-  UnconfiguredOriginQuery(Database db, Database countsDb) {
+  UnconfiguredOriginQuery(Database db, OriginUsageQuery usage) {
     this.db = db;
-    this.countsDb = countsDb;
+    this.usage = usage;
   }
 
   Future<UnconfiguredOrigins> list(ListUnconfiguredOrigins request) {
@@ -57,10 +45,6 @@ final class UnconfiguredOriginQuery {
   }
 
   private Future<List<UnconfiguredOrigin>> filterInUse(List<UnconfiguredOrigin> candidates) {
-    soleCopyChecks.keySet().retainAll(candidates.stream().map(UnconfiguredOrigin::id).toList());
-    soleCopyChecks
-        .values()
-        .removeIf(check -> check.failed() || (check.succeeded() && check.result()));
     var inUse = candidates.stream().map(this::isInUse).toList();
     return Future.all(inUse)
         .map(_ ->
@@ -70,15 +54,11 @@ final class UnconfiguredOriginQuery {
                 .toList());
   }
 
+  /// An origin counts as in use as long as the counters cannot show the opposite.
   private Future<Boolean> isInUse(UnconfiguredOrigin origin) {
     return origin.holdsFiles()
         ? Future.succeededFuture(true)
-        : soleCopyChecks.computeIfAbsent(
-            origin.id(),
-            id ->
-                countsDb
-                    .query(HAS_SOLE_COPY, (Object) new String[] {id})
-                    .map(rows -> rows.size() > 0));
+        : usage.hasSoleCopy(origin.id()).otherwise(true);
   }
 
   private static UnconfiguredOrigin toOrigin(Row row) {

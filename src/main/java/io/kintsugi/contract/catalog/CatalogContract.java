@@ -62,7 +62,8 @@ public final class CatalogContract {
   public static final RpcMethod<ListVersions, VersionPage> LIST_VERSIONS =
       new RpcMethod<>("catalog.call.list-versions.v1", ListVersions.class, VersionPage.class);
 
-  /// Has a long timeout because it aggregates over all shard locations.
+  /// Fails with UNAVAILABLE while the counters are far behind. Has a long timeout because it waits
+  /// for a smaller backlog to be counted.
   public static final RpcMethod<GetDurability, DurabilityReport> GET_DURABILITY =
       new RpcMethod<>(
           "catalog.call.get-durability.v1", GetDurability.class, DurabilityReport.class, 60_000);

@@ -53,7 +53,8 @@ public final class RebalanceCoordinator {
   private static final Duration REMOVED_SWEEP_INTERVAL = Duration.ofMinutes(30);
   private static final int REMOVED_SWEEP_PAGE_SIZE = 5_000;
 
-  /// The usage query is slow on large pools, so it is followed by a pause this many times as long.
+  /// The usage query can be slow on large pools, so it is followed by a pause this many times as
+  /// long.
   private static final int USAGE_QUERY_PAUSE_FACTOR = 10;
 
   /// Exceeds the timeouts of the slow queries of one check.

@@ -35,6 +35,7 @@ final class DrainFeasibilityCheck {
   private final OriginRegistry registry;
   private Future<Map<String, String>> latestCheck = Future.succeededFuture(Map.of());
   private Map<String, String> lastReasons = Map.of();
+  private boolean slow;
 
   DrainFeasibilityCheck(RuntimeEnvironment env, OriginRegistry registry) {
     this.env = env;
@@ -42,7 +43,7 @@ final class DrainFeasibilityCheck {
   }
 
   /// Returns the reasons by origin id. Concurrent callers share one check, and get the previous
-  /// result if it fails or is slow.
+  /// result if it fails or is slow. After a slow check they no longer wait for the next one.
   Future<Map<String, String>> findBlocked(DrainList drains) {
     var running =
         drains.drains().stream()
@@ -54,15 +55,28 @@ final class DrainFeasibilityCheck {
       return Future.succeededFuture(lastReasons);
     }
     if (latestCheck.isComplete()) {
+      long startNanos = env.nanos();
       latestCheck =
           check(running)
-              .onSuccess(reasons -> lastReasons = reasons)
+              .onSuccess(reasons -> {
+                lastReasons = reasons;
+                slow = env.nanos() - startNanos >= TIMEOUT.toNanos();
+              })
               .onFailure(cause ->
                   LOG.info(
                       "Failed to check drains error={}", KintsugiException.from(cause).text()));
     }
+    if (slow) {
+      return Future.succeededFuture(lastReasons);
+    }
     Promise<Map<String, String>> result = Promise.promise();
-    var timeout = env.after(TIMEOUT, () -> result.tryComplete(lastReasons));
+    var timeout =
+        env.after(
+            TIMEOUT,
+            () -> {
+              slow = true;
+              result.tryComplete(lastReasons);
+            });
     latestCheck.onComplete(_ -> {
       timeout.cancel();
       result.tryComplete(lastReasons);

@@ -39,8 +39,8 @@ public final class OriginViewBuilder {
 
   private static final Duration MIN_USAGE_TTL = Duration.ofSeconds(1);
 
-  /// The usage query is slow on large catalogs, so its result is cached for this multiple of its
-  /// duration.
+  /// The usage query is slow if there are very many placements, so its result is cached for this
+  /// multiple of its duration.
   private static final int TTL_PER_QUERY_TIME = 20;
 
   /// After this time a request uses the previous usage values.

@@ -3,11 +3,16 @@ package io.kintsugi.catalog.bucket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.CatalogFixture;
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgPoolFactory;
@@ -30,8 +35,8 @@ class DurabilityReportQueryIT {
       catalog.createBucket("aaa");
       var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, new JsonObject()));
       var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
-      var query =
-          new DurabilityReportQuery(new Database(pool, time, new CatalogRollbackDetector()), time);
+      var db = new Database(pool, time, new CatalogRollbackDetector());
+      var query = new DurabilityReportQuery(db, new CounterUpdater(db), time);
 
       var first = startBlockedQuery(catalog, lockHolder, query);
       time.advance(Duration.ofMinutes(1));
@@ -52,18 +57,29 @@ class DurabilityReportQueryIT {
   void countsEveryVersionOnceAcrossPages() {
     try (var catalog = new CatalogFixture()) {
       catalog.createBucket("aaa");
-      // The page size is in segments, so pages end after different numbers of versions.
       catalog.sql(
           """
           INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
                                created, segments, part_sizes, deleted_seq)
-          SELECT gen_random_uuid(), bucket_id, n, n, n, '', '{}', '{}', now(),
-                 CASE WHEN n % 2000 = 1 THEN 10000 ELSE 1 END, '{}', CASE WHEN n > 7000 THEN n END
+          SELECT md5(n::text)::uuid, bucket_id, n, n, n, '', '{}', '{}', now(), 1, '{}',
+                 CASE WHEN n > 7000 THEN n END
             FROM bucket, generate_series(1, 7100) n
+          """);
+      // Every version has a placement of its own, except for the first ones, which have no segment.
+      catalog.sql(
+          """
+          INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
+                               footer_bytes, footer_sha256, shard_sha256, shard_bytes)
+          SELECT version_id, version_id, 0, 0, 0, size_bytes, 1, 1, 0, '', '', 1
+            FROM version WHERE seq BETWEEN 100 AND 7000;
+          INSERT INTO location
+          SELECT write_id, 0, write_id, 'o0', size_bytes, NULL, 0, 1, 'landed' FROM segment
           """);
       var report = catalog.call(CatalogContract.GET_DURABILITY, new GetDurability());
       assertThat(report.bytes()).isEqualTo(7_000L * 7_001 / 2);
       assertThat(report.buckets().getFirst().objectsByRedundancy()).isEqualTo(Map.of("-1", 7_000L));
+      assertThat(catalog.call(CatalogRegistryContract.COUNT_USAGE, new CountUsage()).origins())
+          .containsExactly(new OriginUsage("o0", new SpaceUsage(6_901, 0, 6_901)));
     }
   }
 
@@ -72,7 +88,7 @@ class DurabilityReportQueryIT {
       throws SQLException {
     lockHolder.setAutoCommit(false);
     try (var lock = lockHolder.createStatement()) {
-      lock.execute("LOCK TABLE version IN ACCESS EXCLUSIVE MODE");
+      lock.execute("LOCK TABLE bucket_document IN ACCESS EXCLUSIVE MODE");
     }
     var response = query.get(new GetDurability());
     catalog.awaitLockWaiters(1);

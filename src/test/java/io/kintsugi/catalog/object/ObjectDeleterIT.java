@@ -50,6 +50,33 @@ class ObjectDeleterIT {
     }
   }
 
+  @Test
+  void deletesThatArriveDuringABatchShareOneTransaction() throws SQLException {
+    try (var catalog = new CatalogFixture();
+        var lockHolder = catalog.connect();
+        var statement = lockHolder.createStatement()) {
+      catalog.createBucket("aaa");
+      var session = catalog.openSession();
+      var keys = List.of("locked", "a", "b", "c");
+      keys.forEach(key -> catalog.put(session, "aaa", key));
+      lockHolder.setAutoCommit(false);
+      statement.execute("SELECT FROM object WHERE key = 'locked' FOR UPDATE");
+
+      var deletes =
+          keys.stream()
+              .map(key -> catalog.bus.request(CatalogContract.DELETE_OBJECTS, request(key)))
+              .toList();
+      // The catalog has received the deletes once it answers a later request.
+      catalog.call(CatalogContract.FIND_OBJECT, new FindObject("aaa", "c", null));
+      lockHolder.rollback();
+      deletes.forEach(CatalogFixture::await);
+
+      assertThat(
+              catalog.sql("SELECT count(DISTINCT xmin::text) FROM version WHERE deleted_seq > 0"))
+          .isEqualTo(2);
+    }
+  }
+
   private static DeleteObjects request(String key) {
     return new DeleteObjects("aaa", List.of(new DeleteKey(key, null, WritePrecondition.NONE)));
   }
