@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.Deployable;
 import io.vertx.core.ThreadingModel;
 import java.io.IOException;
@@ -70,6 +71,14 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "retention",
           "federation");
 
+  /// Verticles that handle every byte of an object, and by default run on every event loop.
+  private static final Set<String> DATA_PATH = Set.of("object", "s3");
+
+  private static final int MAX_INSTANCES = 64;
+
+  /// The instances divide the memory budgets, and each needs enough for several fast transfers.
+  private static final long HEAP_BYTES_PER_INSTANCE = 200 << 20;
+
   public VerticleDeploymentConfig {
     entries = List.copyOf(entries);
   }
@@ -110,8 +119,8 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     if (verticle == null) {
       throw new StartupException(errorPrefix + ": expected a JSON object");
     }
-    int instances = verticle.instances() == null ? 1 : verticle.instances();
-    if (instances < 1 || instances > 64) {
+    int instances = verticle.instances() == null ? defaultInstances(name) : verticle.instances();
+    if (instances < 1 || instances > MAX_INSTANCES) {
       throw new StartupException(errorPrefix + ": instances must be 1 to 64, not " + instances);
     }
     if (instances > 1 && SINGLETONS.contains(name)) {
@@ -128,6 +137,18 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
         instances,
         parseThreadingModel(errorPrefix, verticle.threading()),
         verticle.config() == null ? Map.of() : Map.copyOf(verticle.config()));
+  }
+
+  private static int defaultInstances(String name) {
+    return DATA_PATH.contains(name)
+        ? dataPathInstances(
+            Runtime.getRuntime().availableProcessors(), MemoryBudgets.PROCESS.heapBytes())
+        : 1;
+  }
+
+  /// Returns one per core as far as the heap allows, and at least two.
+  static int dataPathInstances(int cores, long heapBytes) {
+    return Math.clamp(Math.min(cores, heapBytes / HEAP_BYTES_PER_INSTANCE), 2, MAX_INSTANCES);
   }
 
   private static Class<? extends Deployable> loadClass(String errorPrefix, @Nullable String name) {

@@ -11,6 +11,8 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests parsing and validation of `verticles.json` (F1).
 class VerticleDeploymentConfigTest {
@@ -39,6 +41,13 @@ class VerticleDeploymentConfigTest {
         .containsExactly(
             new VerticleDeploymentConfig.Entry(
                 "scan", ScanVerticle.class, true, 1, ThreadingModel.EVENT_LOOP, Map.of()));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 4096, 2", "16, 4096, 16", "16, 256, 2", "16, 1024, 5", "128, 65536, 64"})
+  void sizesDataPathFromCoresAndHeap(int cores, long heapMebibytes, int instances) {
+    assertThat(VerticleDeploymentConfig.dataPathInstances(cores, heapMebibytes << 20))
+        .isEqualTo(instances);
   }
 
   @Test
