@@ -146,6 +146,7 @@ final class JournalLoader {
             record.file(),
             record.offset(),
             record.bytes(),
+            record.bodyChars(),
             record.firstSeq(),
             Math.min(record.lastSeq(), lastSeq)));
     snapshots.removeIf(snapshot ->

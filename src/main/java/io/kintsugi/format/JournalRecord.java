@@ -5,13 +5,18 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.List;
 import java.util.zip.CRC32C;
+import java.util.zip.DataFormatException;
+import java.util.zip.Deflater;
+import java.util.zip.Inflater;
 import org.jspecify.annotations.Nullable;
 
 /// One record of a journal file: a batch of catalog changes or a part of a snapshot.
 ///
 /// A record consists of a 64-byte header, the body and a 36-byte trailer (CRC32C and MAC). Records
-/// are contiguous; zeros may follow the last one.
+/// are contiguous; zeros may follow the last one. Changes and snapshot rows are stored as a zlib
+/// stream (RFC 1950) if that is shorter.
 ///
 /// @param instanceId the process instance that wrote it, as in the file name
 /// @param firstSeq sequence number of the first change; for a snapshot, the sequence number it was
@@ -24,7 +29,12 @@ public record JournalRecord(
   public static final int HEADER_BYTES = 64;
   public static final int TRAILER_BYTES = Integer.BYTES + ClusterKey.MAC_BYTES;
   public static final int MAX_BODY_BYTES = 32 * 1024 * 1024;
-  public static final int FORMAT = 1;
+
+  private static final int PLAIN_FORMAT = 1;
+  private static final int COMPRESSED_FORMAT = 2;
+
+  /// The formats that this build reads and writes.
+  public static final List<Integer> FORMATS = List.of(PLAIN_FORMAT, COMPRESSED_FORMAT);
 
   private static final long MAGIC = 0x4b54_5347_4a52_4e4cL; // KTSGJRNL
   private static final int FORMAT_OFFSET = 8;
@@ -35,6 +45,7 @@ public record JournalRecord(
   private static final int ENTRIES_OFFSET = 40;
   private static final int BODY_LENGTH_OFFSET = 44;
   private static final int KEY_ID_OFFSET = 48;
+  private static final int PLAIN_LENGTH_OFFSET = 52;
 
   public enum Kind {
     CHANGES(1),
@@ -85,15 +96,48 @@ public record JournalRecord(
   public byte[] encode(ClusterKey key) {
     var text = body.getBytes(StandardCharsets.UTF_8);
     FormatStrings.require(text.length <= MAX_BODY_BYTES, "Journal record body is too large");
-    var bytes = new byte[HEADER_BYTES + text.length + TRAILER_BYTES];
-    var out = ByteBuffer.wrap(bytes).putLong(MAGIC).putShort((short) FORMAT);
+    // A snapshot's trailer must have a constant size.
+    var compressed = kind == Kind.CHANGES || kind == Kind.SNAPSHOT_PIECE ? compress(text) : null;
+    var stored = compressed == null ? text : compressed;
+    var bytes = new byte[HEADER_BYTES + stored.length + TRAILER_BYTES];
+    var out = ByteBuffer.wrap(bytes).putLong(MAGIC);
+    out.putShort((short) (compressed == null ? PLAIN_FORMAT : COMPRESSED_FORMAT));
     out.put((byte) kind.code).position(INSTANCE_ID_OFFSET);
     out.putLong(instanceId).putLong(firstSeq).putLong(lastSeq);
-    out.putInt(entries).putInt(text.length).putInt(key.keyId());
-    out.position(HEADER_BYTES).put(text);
+    out.putInt(entries).putInt(stored.length).putInt(key.keyId());
+    out.putInt(compressed == null ? 0 : text.length);
+    out.position(HEADER_BYTES).put(stored);
     out.putInt(checksum(bytes, 0, out.position()));
     out.put(key.mac(Purpose.JOURNAL, bytes, 0, out.position()));
     return bytes;
+  }
+
+  /// Returns null unless the result is shorter than the text.
+  private static byte @Nullable [] compress(byte[] text) {
+    try (var deflater = new Deflater(Deflater.BEST_SPEED)) {
+      deflater.setInput(text);
+      deflater.finish();
+      var compressed = new byte[text.length];
+      int length = deflater.deflate(compressed);
+      return deflater.finished() && length < text.length ? Arrays.copyOf(compressed, length) : null;
+    }
+  }
+
+  /// Returns null unless the bytes are one zlib stream of exactly `plainBytes` bytes.
+  private static @Nullable String decompress(ByteBuffer compressed, int plainBytes) {
+    if (plainBytes < 0 || plainBytes > MAX_BODY_BYTES) {
+      return null;
+    }
+    try (var inflater = new Inflater()) {
+      inflater.setInput(compressed);
+      // The extra byte lets the inflater reach the end of the stream.
+      var text = new byte[plainBytes + 1];
+      return inflater.inflate(text) == plainBytes && inflater.finished()
+          ? new String(text, 0, plainBytes, StandardCharsets.UTF_8)
+          : null;
+    } catch (DataFormatException _) {
+      return null;
+    }
   }
 
   /// Decodes the record at `offset`. Only the bytes before `end` are available.
@@ -163,7 +207,7 @@ public record JournalRecord(
 
   private static Decoded authenticate(
       byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys) {
-    if (header.getShort(FORMAT_OFFSET) != FORMAT) {
+    if (!FORMATS.contains((int) header.getShort(FORMAT_OFFSET))) {
       return new Decoded.Unknown("format " + header.getShort(FORMAT_OFFSET));
     }
     if (keys == null) {
@@ -183,7 +227,15 @@ public record JournalRecord(
 
   private static Decoded parse(byte[] source, int offset, int bytes, ByteBuffer header) {
     int length = bytes - HEADER_BYTES - TRAILER_BYTES;
-    var body = new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8);
+    var body =
+        header.getShort(FORMAT_OFFSET) == PLAIN_FORMAT
+            ? new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8)
+            : decompress(
+                ByteBuffer.wrap(source, offset + HEADER_BYTES, length),
+                header.getInt(PLAIN_LENGTH_OFFSET));
+    if (body == null) {
+      return new Decoded.Corrupt("invalid compressed body");
+    }
     for (var kind : Kind.values()) {
       if (kind.code == header.get(KIND_OFFSET)) {
         try {

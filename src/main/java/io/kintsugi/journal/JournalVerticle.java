@@ -39,7 +39,8 @@ public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  private static final long DEFAULT_SNAPSHOT_BYTES = 64L * 1024 * 1024;
+  /// Compressed bytes, which hold some 60,000 small objects.
+  private static final long DEFAULT_SNAPSHOT_BYTES = 16L * 1024 * 1024;
   private static final long DEFAULT_MAINTENANCE_MILLIS = 30_000;
 
   /// After this time a node starts with a fenced catalog instead of waiting for another's verdict.

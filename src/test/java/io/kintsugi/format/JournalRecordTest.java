@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.format.JournalRecord.Decoded;
 import io.kintsugi.format.JournalRecord.Kind;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Random;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class JournalRecordTest {
@@ -15,6 +18,7 @@ class JournalRecordTest {
   private static final KeyRing KEYS = KeyRing.of(KEY);
   private static final JournalRecord RECORD =
       new JournalRecord(Kind.CHANGES, 7, 41, 43, 3, "{\"cluster\":\"ü\"}\n{}\n{}\n{}\n");
+  private static final String REPETITIVE_BODY = "{\"kind\":\"übertragen\"}\n".repeat(1000);
 
   @Test
   void roundTrips() {
@@ -25,6 +29,30 @@ class JournalRecordTest {
     System.arraycopy(bytes, 0, shifted, 10, bytes.length);
     assertThat(JournalRecord.decode(shifted, 10, shifted.length, KEYS))
         .isEqualTo(new Decoded.Ok(RECORD, bytes.length));
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"CHANGES", "SNAPSHOT_PIECE"})
+  void compressesChangesAndSnapshotRows(Kind kind) {
+    var record = new JournalRecord(kind, 7, 1, 1000, 1000, REPETITIVE_BODY);
+    var bytes = record.encode(KEY);
+    assertThat(bytes.length).isLessThan(REPETITIVE_BODY.length() / 10);
+    assertThat(JournalRecord.decode(bytes, 0, bytes.length, KEYS))
+        .isEqualTo(new Decoded.Ok(record, bytes.length));
+  }
+
+  /// Without the key, the header's claim about the plain size cannot be trusted.
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 0, 100, 1_000_000, Integer.MAX_VALUE})
+  void compressedBodyOfAnotherSizeIsCorrupt(int plainBytes) {
+    var bytes = new JournalRecord(Kind.CHANGES, 7, 1, 1000, 1000, REPETITIVE_BODY).encode(KEY);
+    int checksumOffset = bytes.length - JournalRecord.TRAILER_BYTES;
+    var fields = ByteBuffer.wrap(bytes).putInt(52, plainBytes);
+    var checksum = new CRC32C();
+    checksum.update(bytes, 0, checksumOffset);
+    fields.putInt(checksumOffset, (int) checksum.getValue());
+    assertThat(JournalRecord.decodeUnauthenticated(bytes, 0, bytes.length))
+        .isEqualTo(new Decoded.Corrupt("invalid compressed body"));
   }
 
   @Test

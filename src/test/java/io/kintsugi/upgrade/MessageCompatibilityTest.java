@@ -97,7 +97,7 @@ class MessageCompatibilityTest {
     var tables = SnapshotRepository.class.getDeclaredField("TABLES");
     tables.setAccessible(true);
     describer.addValues("snapshot tables", (List<?>) requireNonNull(tables.get(null)));
-    describer.addValues("journal record format", List.of(JournalRecord.FORMAT));
+    describer.addValues("journal record format", JournalRecord.FORMATS);
     describer.addValues("marker format", List.of(OriginMarker.FORMAT));
     describer.addValues(
         "readable shard formats",

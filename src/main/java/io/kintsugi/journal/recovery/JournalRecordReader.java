@@ -21,6 +21,7 @@ import java.util.function.Function;
 
 /// Reads an inventoried journal record from its origin, verifies its MAC again and decodes it.
 final class JournalRecordReader {
+  /// Limits a group both as it is stored and after decompression.
   private static final int MAX_GROUP_BYTES = 2 << 20;
 
   private final RuntimeEnvironment env;
@@ -35,9 +36,12 @@ final class JournalRecordReader {
   /// journal that was written slowly has one record per change.
   static List<List<RecordLocation>> groupAdjacent(List<RecordLocation> records) {
     var groups = new ArrayList<List<RecordLocation>>();
+    long groupChars = 0;
     for (var record : records) {
-      if (groups.isEmpty() || !continues(groups.getLast(), record)) {
+      groupChars += record.bodyChars();
+      if (groups.isEmpty() || groupChars > MAX_GROUP_BYTES || !continues(groups.getLast(), record)) {
         groups.add(new ArrayList<>());
+        groupChars = record.bodyChars();
       }
       groups.getLast().add(record);
     }

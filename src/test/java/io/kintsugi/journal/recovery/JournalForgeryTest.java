@@ -67,13 +67,13 @@ class JournalForgeryTest {
     var piece = record(JournalRecord.Kind.SNAPSHOT_PIECE, 5, 0);
     serve(_ -> piece);
     var reader = new JournalRecordReader(client.env(), KEYS);
-    var own = new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 5, 0);
+    var own = new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 5, 0);
     assertThat(client.runOnContext(() -> reader.readRows(own))).isEmpty();
     for (var other :
         List.of(
-            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 5, 1),
-            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 9, 0),
-            new RecordLocation("evil", CHANGES.fileName(), 0, piece.length, 5, 0))) {
+            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 5, 1),
+            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 9, 0),
+            new RecordLocation("evil", CHANGES.fileName(), 0, piece.length, 0, 5, 0))) {
       assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other)))
           .hasMessageContaining("no longer valid: evil");
     }

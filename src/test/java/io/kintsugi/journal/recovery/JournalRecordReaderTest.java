@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class JournalRecordReaderTest {
   private static RecordLocation record(String origin, String file, long offset) {
-    return new RecordLocation(origin, file, offset, 1024, offset, offset);
+    return new RecordLocation(origin, file, offset, 1024, 924, offset, offset);
   }
 
   @Test
@@ -19,6 +19,18 @@ class JournalRecordReaderTest {
     assertThat(JournalRecordReader.groupAdjacent(records))
         .extracting(List::size)
         .containsExactly(2048, 2048, 904);
+  }
+
+  @Test
+  void groupIsBoundedAfterDecompression() {
+    var records =
+        LongStream.range(0, 5)
+            .mapToObj(n -> new RecordLocation("a", "f", n * 1024, 1024, 1 << 20, n, n))
+            .toList();
+
+    assertThat(JournalRecordReader.groupAdjacent(records))
+        .extracting(List::size)
+        .containsExactly(2, 2, 1);
   }
 
   @Test
