@@ -150,12 +150,17 @@ final class BenchS3Client {
   }
 
   /// Returns the signed request line and headers of an HTTP/1.1 request.
-  ByteBuffer head(String method, String path, String query, long bodyBytes)
+  ///
+  /// @param unsignedHeaders whole lines, such as `range: bytes=0-9`
+  ByteBuffer head(String method, String path, String query, long bodyBytes, String... unsignedHeaders)
       throws GeneralSecurityException {
     var head = new StringBuilder(method + " " + path + (query.isEmpty() ? "" : "?" + query));
     head.append(" HTTP/1.1\r\nhost: ").append(base.getAuthority());
     headers(method, path, query)
         .forEach((name, value) -> head.append("\r\n" + name + ": " + value));
+    for (var header : unsignedHeaders) {
+      head.append("\r\n").append(header);
+    }
     head.append("\r\ncontent-length: " + bodyBytes + "\r\n\r\n");
     return ByteBuffer.wrap(head.toString().getBytes(UTF_8));
   }

@@ -25,6 +25,9 @@ interface ComparedStore extends AutoCloseable {
   /// Returns the number of unmeasured turns before each workload.
   int warmUpTurns();
 
+  /// Returns the directory that contains the disks of the first node.
+  Path disks();
+
   /// Returns the directory with the bucket's shards on a disk of the first node, counted from 1.
   Path shardDirectory(int disk, String bucket);
 

@@ -118,8 +118,13 @@ final class KintsugiStore implements ComparedStore {
   }
 
   @Override
+  public Path disks() {
+    return root.resolve("n1/origins");
+  }
+
+  @Override
   public Path shardDirectory(int disk, String bucket) {
-    return root.resolve("n1/origins/disk-" + disk + "/objects");
+    return disks().resolve("disk-" + disk + "/objects");
   }
 
   @Override

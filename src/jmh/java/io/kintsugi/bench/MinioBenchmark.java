@@ -19,11 +19,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// Compares Kintsugi with MinIO, or with another build of Kintsugi. Both run at the same time and
+/// Compares Kintsugi with MinIO, SeaweedFS or another build of Kintsugi. Both run at the same time and
 /// take turns, so that changes in the machine's speed affect both. Reports the median turn.
 @Command(name = "bin/bench minio", mixinStandardHelpOptions = true)
 public final class MinioBenchmark implements Callable<Integer> {
   private static final String MEMORY_ROW = "memory";
+  private static final String SPACE_ROW = "space";
+  private static final int SPACE_OBJECTS = 67_000;
+  private static final String SEAWEEDFS = "seaweedfs";
   private static final int SETTLE_SECONDS = 5;
 
   private enum Side {
@@ -32,12 +35,15 @@ public final class MinioBenchmark implements Callable<Integer> {
   }
 
   /// One turn. CPU times are per operation.
+  ///
+  /// @param busiestLoopMillis the CPU time of Kintsugi's busiest event loop
   private record Measurement(
       double perSecond,
       double p99Millis,
       double serverMillis,
       double databaseMillis,
-      double clientMillis) {
+      double clientMillis,
+      double busiestLoopMillis) {
     double cpuMillis() {
       return serverMillis + databaseMillis;
     }
@@ -45,7 +51,7 @@ public final class MinioBenchmark implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "ROW",
-      description = "Names or glob patterns, such as get-4k, 'put-*' or memory. Default: all.")
+      description = "Names or glob patterns, such as get-4k, 'put-*' or memory. Default: all but space.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(names = "--seconds", description = "Length of a turn, default 3.")
@@ -60,7 +66,7 @@ public final class MinioBenchmark implements Callable<Integer> {
   @Option(names = "--only", description = "Run one side: kintsugi or peer.")
   private @Nullable Side only;
 
-  @Option(names = "--peer", description = "The bin/kintsugi of another build, instead of MinIO.")
+  @Option(names = "--peer", description = "Instead of MinIO: seaweedfs, or the bin/kintsugi of another build.")
   private @Nullable String peerLauncher;
 
   @Option(names = "--dir", description = "Parent of the data directories; needs about 40 GB.")
@@ -79,10 +85,11 @@ public final class MinioBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    var selected = Workload.ALL.stream().filter(row -> isSelected(row.name())).toList();
-    if (selected.isEmpty() && !isSelected(MEMORY_ROW)) {
+    var selected =
+        Workload.ALL.stream().filter(row -> isSelected(row.name()) && appliesToPeer(row)).toList();
+    if (selected.isEmpty() && !isSelected(MEMORY_ROW) && !patterns.contains(SPACE_ROW)) {
       var names = Workload.ALL.stream().map(Workload::name).toList();
-      System.err.println("No such row. Choose from " + MEMORY_ROW + " and " + names);
+      System.err.println("No such row. Choose from " + MEMORY_ROW + ", " + SPACE_ROW + " and " + names);
       return 2;
     }
     if (only != Side.KINTSUGI && peerLauncher == null && System.getenv("MINIO") == null) {
@@ -100,14 +107,21 @@ public final class MinioBenchmark implements Callable<Integer> {
         rounds,
         seconds);
     Runtime.getRuntime().addShutdownHook(new Thread(this::stopStores));
+    if (patterns.contains(SPACE_ROW)) {
+      startStores(1);
+      for (var store : stores) {
+        printSpace(store);
+      }
+      stopStores();
+    }
     for (int nodes : new int[] {1, 3}) {
       var rows = selected.stream().filter(row -> row.nodes() == nodes).toList();
       if (!rows.isEmpty() || (nodes == 1 && isSelected(MEMORY_ROW))) {
         startStores(nodes);
         printMemory("after start");
         print(
-            "%n%-16s %-9s %13s %9s %10s %10s %7s",
-            "row", "side", "throughput", "p99 ms", "CPU ms/op", "PostgreSQL", "client");
+            "%n%-16s %-9s %13s %9s %10s %10s %7s %13s",
+            "row", "side", "throughput", "p99 ms", "CPU ms/op", "PostgreSQL", "client", "busiest loop");
         for (var row : rows) {
           run(row);
         }
@@ -116,6 +130,10 @@ public final class MinioBenchmark implements Callable<Integer> {
       }
     }
     return 0;
+  }
+
+  private boolean appliesToPeer(Workload row) {
+    return !SEAWEEDFS.equals(peerLauncher) || (row.nodes() == 1 && row.kind() != Workload.Kind.HEAL);
   }
 
   private boolean isSelected(String name) {
@@ -134,9 +152,11 @@ public final class MinioBenchmark implements Callable<Integer> {
     if (only != Side.KINTSUGI) {
       var data = directory.resolve("peer");
       stores.add(
-          peerLauncher == null
-              ? new MinioStore(System.getenv("MINIO"), data, nodes)
-              : new KintsugiStore("peer", peerLauncher, data, nodes));
+          switch (peerLauncher) {
+            case null -> new MinioStore(System.getenv("MINIO"), data, nodes);
+            case SEAWEEDFS -> new SeaweedStore(System.getenv().getOrDefault("WEED", "weed"), data);
+            default -> new KintsugiStore("peer", peerLauncher, data, nodes);
+          });
     }
     print("%nnodes: %d, disks per node: %d", nodes, ComparedStore.disksPerNode(nodes));
     for (var store : stores) {
@@ -172,6 +192,23 @@ public final class MinioBenchmark implements Callable<Integer> {
     }
   }
 
+  /// Reports the disk space that objects of 1 KiB add, without the database.
+  private static void printSpace(ComparedStore store) throws Exception {
+    long before = allocatedBytes(store.disks());
+    new Workload(Workload.Kind.PUT, "1k", 1, 1024, 32, SPACE_OBJECTS, 0).setUp(store);
+    // Long enough for a snapshot of the journal, if one is due.
+    TimeUnit.MINUTES.sleep(1);
+    long bytes = allocatedBytes(store.disks()) - before;
+    print(
+        "space: %s %.0f MB, %d bytes per object; empty %.0f MB",
+        store.name(), bytes / 1e6, bytes / SPACE_OBJECTS, before / 1e6);
+  }
+
+  private static long allocatedBytes(Path directory) throws Exception {
+    var output = BenchCommands.run("du", "-s", "--block-size=1", directory.toString());
+    return Long.parseLong(output.split("\t", 2)[0]);
+  }
+
   private void run(Workload row) throws Exception {
     var turns = new ArrayList<Workload.Turns>();
     var measurements = new ArrayList<List<Measurement>>();
@@ -204,6 +241,7 @@ public final class MinioBenchmark implements Callable<Integer> {
     BenchCommands.run("sync");
     long serverMicros = -ProcessUsage.cpuMicros(store.servers());
     long databaseMicros = -ProcessUsage.cpuMicros(store.database());
+    var loopsBefore = ProcessUsage.eventLoopMicros(store.servers());
     long clientMicros = -ownCpuMicros();
     long startNanos = System.nanoTime();
     var latencies = turn.call();
@@ -212,6 +250,11 @@ public final class MinioBenchmark implements Callable<Integer> {
     clientMicros += ownCpuMicros();
     serverMicros += ProcessUsage.cpuMicros(store.servers());
     databaseMicros += ProcessUsage.cpuMicros(store.database());
+    long busiestLoopMicros =
+        ProcessUsage.eventLoopMicros(store.servers()).entrySet().stream()
+            .mapToLong(loop -> loop.getValue() - loopsBefore.getOrDefault(loop.getKey(), 0L))
+            .max()
+            .orElse(0);
     Arrays.sort(latencies);
     double count = latencies.length;
     return new Measurement(
@@ -219,18 +262,19 @@ public final class MinioBenchmark implements Callable<Integer> {
         latencies[(int) (count * 0.99)] / 1e6,
         serverMicros / 1e3 / count,
         databaseMicros / 1e3 / count,
-        clientMicros / 1e3 / count);
+        clientMicros / 1e3 / count,
+        busiestLoopMicros / 1e3 / count);
   }
 
   private static long ownCpuMicros() {
     return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos() / 1000;
   }
 
-  /// The last column is the client's share of the CPU time that client and servers used.
+  /// The column `client` is the client's share of the CPU time that client and servers used.
   private static void printSide(Workload row, ComparedStore store, Measurement result) {
     boolean inBytes = row.reportedBytes() > 0;
     print(
-        "%-16s %-9s %8.0f %-4s %9.1f %10.3f %10.3f %6.0f%%",
+        "%-16s %-9s %8.0f %-4s %9.1f %10.3f %10.3f %6.0f%% %13s",
         row.name(),
         store.name(),
         result.perSecond() * (inBytes ? row.reportedBytes() / 1e6 : 1),
@@ -238,7 +282,8 @@ public final class MinioBenchmark implements Callable<Integer> {
         result.p99Millis(),
         result.cpuMillis(),
         result.databaseMillis(),
-        100 * result.clientMillis() / (result.clientMillis() + result.cpuMillis()));
+        100 * result.clientMillis() / (result.clientMillis() + result.cpuMillis()),
+        result.busiestLoopMillis() == 0 ? "" : String.format(Locale.ROOT, "%.3f", result.busiestLoopMillis()));
   }
 
   private void printRatios(Workload row, List<Measurement> medians) {

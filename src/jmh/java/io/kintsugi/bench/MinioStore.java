@@ -133,8 +133,13 @@ final class MinioStore implements ComparedStore {
   }
 
   @Override
+  public Path disks() {
+    return root.resolve("n1");
+  }
+
+  @Override
   public Path shardDirectory(int disk, String bucket) {
-    return root.resolve("n1/disk-" + disk).resolve(bucket);
+    return disks().resolve("disk-" + disk).resolve(bucket);
   }
 
   /// Does what `mc admin heal --recursive` does.

@@ -3,7 +3,9 @@ package io.kintsugi.bench;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /// Reads the CPU time and memory of processes and their descendants from `/proc`.
@@ -39,6 +41,22 @@ final class ProcessUsage {
               fields -> (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * TICK_MICROS)
           .sum();
     }
+  }
+
+  /// Returns the CPU time of each event loop of these servers, by thread id.
+  static Map<String, Long> eventLoopMicros(List<ProcessHandle> roots) throws IOException {
+    var micros = new HashMap<String, Long>();
+    for (var process : roots) {
+      try (var tasks = Files.list(Path.of("/proc", Long.toString(process.pid()), "task"))) {
+        for (var id : tasks.map(task -> task.getFileName().toString()).toList()) {
+          if (read(process, "task/" + id + "/comm").startsWith("vert.x-eventloo")) {
+            var nanos = read(process, "task/" + id + "/schedstat").split(" ", 2)[0];
+            micros.put(id, Long.parseLong(nanos) / 1000);
+          }
+        }
+      }
+    }
+    return micros;
   }
 
   static long residentBytes(List<ProcessHandle> roots) {

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -21,11 +20,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 record Workload(
     Kind kind, String suffix, int nodes, int sizeBytes, int clients, int objects, double target) {
   enum Kind {
-    HEAL,
-    GET,
-    LIST,
-    PUT,
-    DELETE
+    HEAL("heal"),
+    GET("get"),
+    /// Reads each object once, after the page cache has been emptied.
+    COLD_GET("get"),
+    /// Reads `sizeBytes` at random offsets of large objects.
+    RANGE_GET("get"),
+    /// Reads while [#SLOW_CLIENTS] other clients download a large object.
+    CROWDED_GET("get"),
+    LIST("list"),
+    PUT("put"),
+    DELETE("delete");
+
+    private final String prefix;
+
+    Kind(String prefix) {
+      this.prefix = prefix;
+    }
   }
 
   /// Prepares a turn and returns its measured part, which yields the latencies in nanoseconds.
@@ -35,6 +46,8 @@ record Workload(
 
   private static final int KIB = 1 << 10;
   private static final int MIB = 1 << 20;
+  private static final int SLOW_CLIENTS = 150;
+  private static final int DISTINCT_RANGES = 1000;
   private static final Duration UNLIMITED = Duration.ofDays(1);
   private static final ByteBuffer EMPTY = ByteBuffer.allocateDirect(0);
   private static final ByteBuffer CONTENT = randomContent(64 * MIB);
@@ -45,12 +58,16 @@ record Workload(
       List.of(
           new Workload(Kind.HEAL, "8m", 1, 8 * MIB, 4, 128, 1.2),
           new Workload(Kind.GET, "4k", 1, 4 * KIB, 32, 1000, 3),
-          new Workload(Kind.GET, "256k", 1, 256 * KIB, 16, 256, 1.3),
-          new Workload(Kind.GET, "1m", 1, MIB, 16, 128, 1.3),
-          new Workload(Kind.GET, "64m", 1, 64 * MIB, 4, 8, 1.2),
+          new Workload(Kind.GET, "4k-serial", 1, 4 * KIB, 1, 1000, 1.5),
+          new Workload(Kind.GET, "256k", 1, 256 * KIB, 16, 256, 1.5),
+          new Workload(Kind.GET, "1m", 1, MIB, 16, 128, 1.5),
+          new Workload(Kind.CROWDED_GET, "1m-crowded", 1, MIB, 16, 128, 1),
+          new Workload(Kind.GET, "64m", 1, 64 * MIB, 4, 8, 1.1),
+          new Workload(Kind.COLD_GET, "64m-cold", 1, 64 * MIB, 4, 16, 1.1),
+          new Workload(Kind.RANGE_GET, "64k-range", 1, 64 * KIB, 16, 4, 1),
           new Workload(Kind.LIST, "1000", 1, 4 * KIB, 4, 1000, 1),
           new Workload(Kind.PUT, "4k", 1, 4 * KIB, 32, 0, 6),
-          new Workload(Kind.PUT, "4k-serial", 1, 4 * KIB, 1, 0, 1.6),
+          new Workload(Kind.PUT, "4k-serial", 1, 4 * KIB, 1, 0, 1.5),
           new Workload(Kind.PUT, "256k", 1, 256 * KIB, 16, 0, 1.7),
           new Workload(Kind.PUT, "1m", 1, MIB, 16, 0, 1.7),
           new Workload(Kind.PUT, "64m", 1, 64 * MIB, 4, 0, 1.1),
@@ -70,7 +87,7 @@ record Workload(
   }
 
   String singleNodeName() {
-    return kind.name().toLowerCase(Locale.ROOT) + "-" + suffix;
+    return kind.prefix + "-" + suffix;
   }
 
   /// Returns the object bytes per operation, or 0 if the rate is reported in operations.
@@ -86,6 +103,12 @@ record Workload(
     return switch (kind) {
       case HEAL -> _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(1) + 1);
       case GET -> duration -> get(store, duration);
+      case COLD_GET -> _ -> getCold(store);
+      case RANGE_GET -> duration -> getRanges(store, duration);
+      case CROWDED_GET -> {
+        store.endpoints().getFirst().put(path(objects), new byte[CONTENT.capacity()]);
+        yield duration -> getBesideSlowClients(store, duration);
+      }
       case LIST -> duration -> list(store, duration);
       case PUT ->
           duration ->
@@ -113,15 +136,50 @@ record Workload(
 
   private long[] put(ComparedStore store, int first, int count, Duration duration)
       throws Exception {
-    var body = CONTENT.slice(0, sizeBytes);
+    var body = kind == Kind.RANGE_GET ? CONTENT : CONTENT.slice(0, sizeBytes);
     RequestSource puts =
         (endpoint, number) ->
-            new Request(endpoint.head("PUT", path(first + number), "", sizeBytes), body, 200, 0);
+            new Request(endpoint.head("PUT", path(first + number), "", body.capacity()), body, 200, 0);
     return LoadGenerator.run(store.endpoints(), clients, puts, count, duration);
   }
 
-  /// Signs the requests in advance, and checks the content of one object per node.
   private Callable<long[]> get(ComparedStore store, Duration duration) throws Exception {
+    return repeat(store, duration, signGets(store));
+  }
+
+  private Callable<long[]> getCold(ComparedStore store) throws Exception {
+    var gets = signGets(store);
+    if (!BenchCommands.dropCaches()) {
+      throw new IllegalStateException(name() + " needs permission to drop the page cache");
+    }
+    return () -> LoadGenerator.run(store.endpoints(), clients, gets, objects, UNLIMITED);
+  }
+
+  private Callable<long[]> getRanges(ComparedStore store, Duration duration) throws Exception {
+    var random = new Random(1);
+    var requests = new ArrayList<Request>();
+    for (int number = 0; number < DISTINCT_RANGES; number++) {
+      int first = random.nextInt(CONTENT.capacity() - sizeBytes);
+      var range = "range: bytes=%d-%d".formatted(first, first + sizeBytes - 1);
+      var head = store.endpoints().getFirst().head("GET", path(number % objects), "", 0, range);
+      requests.add(new Request(head, EMPTY, 206, sizeBytes));
+    }
+    return repeat(store, duration, (_, number) -> requests.get(number % DISTINCT_RANGES));
+  }
+
+  private Callable<long[]> getBesideSlowClients(ComparedStore store, Duration duration)
+      throws Exception {
+    var gets = get(store, duration);
+    var slow = new SlowDownloads(store.endpoints().getFirst(), path(objects), SLOW_CLIENTS);
+    return () -> {
+      try (slow) {
+        return gets.call();
+      }
+    };
+  }
+
+  /// Signs the requests in advance, and checks the content of one object per node.
+  private RequestSource signGets(ComparedStore store) throws Exception {
     var requests = new HashMap<BenchS3Client, List<Request>>();
     for (var endpoint : store.endpoints()) {
       if (!ByteBuffer.wrap(endpoint.get(path(0))).equals(CONTENT.slice(0, sizeBytes))) {
@@ -133,7 +191,7 @@ record Workload(
       }
       requests.put(endpoint, signed);
     }
-    return repeat(store, duration, (endpoint, n) -> requests.get(endpoint).get(n % objects));
+    return (endpoint, number) -> requests.get(endpoint).get(number % objects);
   }
 
   private Callable<long[]> list(ComparedStore store, Duration duration) throws Exception {
