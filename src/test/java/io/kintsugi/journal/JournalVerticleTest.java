@@ -776,7 +776,7 @@ class JournalVerticleTest {
   @Test
   void changesOfEarlierProcessesCountTowardsASnapshot() {
     start();
-    catalog.commitChanges(20);
+    catalog.commitChanges(500);
     sync();
     snapshotBytes = 1000;
     restart();
