@@ -152,7 +152,8 @@ final class BenchS3Client {
   /// Returns the signed request line and headers of an HTTP/1.1 request.
   ///
   /// @param unsignedHeaders whole lines, such as `range: bytes=0-9`
-  ByteBuffer head(String method, String path, String query, long bodyBytes, String... unsignedHeaders)
+  ByteBuffer head(
+      String method, String path, String query, long bodyBytes, String... unsignedHeaders)
       throws GeneralSecurityException {
     var head = new StringBuilder(method + " " + path + (query.isEmpty() ? "" : "?" + query));
     head.append(" HTTP/1.1\r\nhost: ").append(base.getAuthority());

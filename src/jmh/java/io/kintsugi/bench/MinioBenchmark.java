@@ -19,8 +19,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// Compares Kintsugi with MinIO, SeaweedFS or another build of Kintsugi. Both run at the same time and
-/// take turns, so that changes in the machine's speed affect both. Reports the median turn.
+/// Compares Kintsugi with MinIO, SeaweedFS or another build of Kintsugi. Both run at the same time
+/// and take turns, so that changes in the machine's speed affect both. Reports the median turn.
 @Command(name = "bin/bench minio", mixinStandardHelpOptions = true)
 public final class MinioBenchmark implements Callable<Integer> {
   private static final String MEMORY_ROW = "memory";
@@ -51,7 +51,8 @@ public final class MinioBenchmark implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "ROW",
-      description = "Names or glob patterns, such as get-4k, 'put-*' or memory. Default: all but space.")
+      description =
+          "Names or glob patterns, such as get-4k, 'put-*' or memory. Default: all but space.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(names = "--seconds", description = "Length of a turn, default 3.")
@@ -66,7 +67,9 @@ public final class MinioBenchmark implements Callable<Integer> {
   @Option(names = "--only", description = "Run one side: kintsugi or peer.")
   private @Nullable Side only;
 
-  @Option(names = "--peer", description = "Instead of MinIO: seaweedfs, or the bin/kintsugi of another build.")
+  @Option(
+      names = "--peer",
+      description = "Instead of MinIO: seaweedfs, or the bin/kintsugi of another build.")
   private @Nullable String peerLauncher;
 
   @Option(names = "--dir", description = "Parent of the data directories; needs about 40 GB.")
@@ -89,7 +92,8 @@ public final class MinioBenchmark implements Callable<Integer> {
         Workload.ALL.stream().filter(row -> isSelected(row.name()) && appliesToPeer(row)).toList();
     if (selected.isEmpty() && !isSelected(MEMORY_ROW) && !patterns.contains(SPACE_ROW)) {
       var names = Workload.ALL.stream().map(Workload::name).toList();
-      System.err.println("No such row. Choose from " + MEMORY_ROW + ", " + SPACE_ROW + " and " + names);
+      System.err.println(
+          "No such row. Choose from " + MEMORY_ROW + ", " + SPACE_ROW + " and " + names);
       return 2;
     }
     if (only != Side.KINTSUGI && peerLauncher == null && System.getenv("MINIO") == null) {
@@ -121,7 +125,14 @@ public final class MinioBenchmark implements Callable<Integer> {
         printMemory("after start");
         print(
             "%n%-16s %-9s %13s %9s %10s %10s %7s %13s",
-            "row", "side", "throughput", "p99 ms", "CPU ms/op", "PostgreSQL", "client", "busiest loop");
+            "row",
+            "side",
+            "throughput",
+            "p99 ms",
+            "CPU ms/op",
+            "PostgreSQL",
+            "client",
+            "busiest loop");
         for (var row : rows) {
           run(row);
         }
@@ -133,7 +144,8 @@ public final class MinioBenchmark implements Callable<Integer> {
   }
 
   private boolean appliesToPeer(Workload row) {
-    return !SEAWEEDFS.equals(peerLauncher) || (row.nodes() == 1 && row.kind() != Workload.Kind.HEAL);
+    return !SEAWEEDFS.equals(peerLauncher)
+        || (row.nodes() == 1 && row.kind() != Workload.Kind.HEAL);
   }
 
   private boolean isSelected(String name) {
@@ -283,7 +295,9 @@ public final class MinioBenchmark implements Callable<Integer> {
         result.cpuMillis(),
         result.databaseMillis(),
         100 * result.clientMillis() / (result.clientMillis() + result.cpuMillis()),
-        result.busiestLoopMillis() == 0 ? "" : String.format(Locale.ROOT, "%.3f", result.busiestLoopMillis()));
+        result.busiestLoopMillis() == 0
+            ? ""
+            : String.format(Locale.ROOT, "%.3f", result.busiestLoopMillis()));
   }
 
   private void printRatios(Workload row, List<Measurement> medians) {

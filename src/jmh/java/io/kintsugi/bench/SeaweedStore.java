@@ -42,7 +42,8 @@ final class SeaweedStore implements ComparedStore {
       command.add("-%s.port.grpc=%d".formatted(SERVICES.get(i), ports.get(2 * i + 1)));
     }
     endpoint =
-        new BenchS3Client(URI.create("http://127.0.0.1:" + ports.getFirst()), ACCESS_KEY, SECRET_KEY);
+        new BenchS3Client(
+            URI.create("http://127.0.0.1:" + ports.getFirst()), ACCESS_KEY, SECRET_KEY);
     process =
         new ProcessBuilder(command)
             .directory(root.toFile())

@@ -35,7 +35,8 @@ final class SlowDownloads implements AutoCloseable {
       channel.setOption(StandardSocketOptions.SO_RCVBUF, RECEIVE_BUFFER_BYTES);
       channel.connect(new InetSocketAddress(endpoint.base().getHost(), endpoint.base().getPort()));
       channel.write(endpoint.head("GET", path, "", 0));
-      var status = new String(channel.socket().getInputStream().readNBytes(OK.length()), ISO_8859_1);
+      var status =
+          new String(channel.socket().getInputStream().readNBytes(OK.length()), ISO_8859_1);
       if (!status.equals(OK)) {
         throw new IOException("Slow download " + (i + 1) + " was answered with " + status);
       }

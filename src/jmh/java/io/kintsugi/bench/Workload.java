@@ -139,7 +139,8 @@ record Workload(
     var body = kind == Kind.RANGE_GET ? CONTENT : CONTENT.slice(0, sizeBytes);
     RequestSource puts =
         (endpoint, number) ->
-            new Request(endpoint.head("PUT", path(first + number), "", body.capacity()), body, 200, 0);
+            new Request(
+                endpoint.head("PUT", path(first + number), "", body.capacity()), body, 200, 0);
     return LoadGenerator.run(store.endpoints(), clients, puts, count, duration);
   }
 

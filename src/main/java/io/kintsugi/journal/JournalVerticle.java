@@ -41,6 +41,7 @@ public final class JournalVerticle extends VerticleBase {
 
   /// Compressed bytes, which hold some 60,000 small objects.
   private static final long DEFAULT_SNAPSHOT_BYTES = 16L * 1024 * 1024;
+
   private static final long DEFAULT_MAINTENANCE_MILLIS = 30_000;
 
   /// After this time a node starts with a fenced catalog instead of waiting for another's verdict.

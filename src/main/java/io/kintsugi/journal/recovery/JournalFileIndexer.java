@@ -153,7 +153,13 @@ public final class JournalFileIndexer {
     snapshotComplete = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
     records.add(
         new RecordLocation(
-            originId, name.fileName(), position, length, record.body().length(), record.firstSeq(), record.lastSeq()));
+            originId,
+            name.fileName(),
+            position,
+            length,
+            record.body().length(),
+            record.firstSeq(),
+            record.lastSeq()));
   }
 
   public List<RecordLocation> changes() {

@@ -87,7 +87,13 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
   /// @param bytes its length in the file
   /// @param bodyChars the length of its body after decompression
   public record RecordLocation(
-      String originId, String file, long offset, int bytes, int bodyChars, long firstSeq, long lastSeq) {}
+      String originId,
+      String file,
+      long offset,
+      int bytes,
+      int bodyChars,
+      long firstSeq,
+      long lastSeq) {}
 
   /// A complete snapshot.
   public record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {

@@ -39,7 +39,9 @@ final class JournalRecordReader {
     long groupChars = 0;
     for (var record : records) {
       groupChars += record.bodyChars();
-      if (groups.isEmpty() || groupChars > MAX_GROUP_BYTES || !continues(groups.getLast(), record)) {
+      if (groups.isEmpty()
+          || groupChars > MAX_GROUP_BYTES
+          || !continues(groups.getLast(), record)) {
         groups.add(new ArrayList<>());
         groupChars = record.bodyChars();
       }
