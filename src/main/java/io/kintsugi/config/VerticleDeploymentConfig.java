@@ -76,9 +76,6 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   private static final int MAX_INSTANCES = 64;
 
-  /// The instances divide the memory budgets, and each needs enough for several fast transfers.
-  private static final long HEAP_BYTES_PER_INSTANCE = 200 << 20;
-
   public VerticleDeploymentConfig {
     entries = List.copyOf(entries);
   }
@@ -141,14 +138,13 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   private static int defaultInstances(String name) {
     return DATA_PATH.contains(name)
-        ? dataPathInstances(
-            Runtime.getRuntime().availableProcessors(), MemoryBudgets.PROCESS.heapBytes())
+        ? dataPathInstances(Runtime.getRuntime().availableProcessors(), MemoryBudgets.PROCESS)
         : 1;
   }
 
   /// Returns one per core as far as the heap allows, and at least two.
-  static int dataPathInstances(int cores, long heapBytes) {
-    return Math.clamp(Math.min(cores, heapBytes / HEAP_BYTES_PER_INSTANCE), 2, MAX_INSTANCES);
+  static int dataPathInstances(int cores, MemoryBudgets budgets) {
+    return Math.clamp(Math.min(cores, budgets.maxDataPathInstances()), 2, MAX_INSTANCES);
   }
 
   private static Class<? extends Deployable> loadClass(String errorPrefix, @Nullable String name) {

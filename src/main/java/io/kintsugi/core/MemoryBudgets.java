@@ -25,6 +25,12 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / 4;
   }
 
+  /// The instances of `object` and of `s3`. They divide the budgets, and each needs enough for
+  /// several fast transfers.
+  public long maxDataPathInstances() {
+    return heapBytes / (200 * MIB);
+  }
+
   public long healBytes() {
     return heapBytes / (isSmallHeap() ? 16 : 8);
   }

@@ -3,6 +3,7 @@ package io.kintsugi.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.scan.ScanVerticle;
 import io.vertx.core.ThreadingModel;
 import java.io.IOException;
@@ -46,7 +47,9 @@ class VerticleDeploymentConfigTest {
   @ParameterizedTest
   @CsvSource({"1, 4096, 2", "16, 4096, 16", "16, 256, 2", "16, 1024, 5", "128, 65536, 64"})
   void sizesDataPathFromCoresAndHeap(int cores, long heapMebibytes, int instances) {
-    assertThat(VerticleDeploymentConfig.dataPathInstances(cores, heapMebibytes << 20))
+    assertThat(
+            VerticleDeploymentConfig.dataPathInstances(
+                cores, new MemoryBudgets(heapMebibytes << 20)))
         .isEqualTo(instances);
   }
 

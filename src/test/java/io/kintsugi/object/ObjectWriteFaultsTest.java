@@ -194,17 +194,14 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
   }
 
   @Test
-  void rejectsWriteWhenMemoryIsExhausted() throws Exception {
+  void writeSucceedsBesideAStalledOneWhenMemoryIsShort() throws Exception {
     redeploy(CONFIG, 1_000_000);
     var body = ObjectFixture.randomBytes(1, STRIPE);
-    var failure =
-        fixture.expectFailure(() -> {
-          // This write never ends, so it keeps its memory permit.
-          fixture.putWithoutEnd("stuck", body, body.length() + 1L);
-          return fixture.putAsync("k", body, body.length(), WritePrecondition.NONE);
-        });
-    assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(failure.detail("what")).isEqualTo("slow-down");
+    fixture.call(() -> {
+      fixture.putWithoutEnd("stuck", body, body.length() + 1L);
+      return fixture.putAsync("k", body, body.length(), WritePrecondition.NONE);
+    });
+    assertContent("k", body);
   }
 
   @Test
