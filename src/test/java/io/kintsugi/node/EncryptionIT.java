@@ -425,8 +425,7 @@ class EncryptionIT {
     await("journal and cache written")
         .atMost(TIMEOUT)
         .untilAsserted(() -> {
-          assertThat(filesContaining("origins", List.of("grep-SSE_C400000")))
-              .anyMatch(path -> path.contains("/journal/"));
+          assertThat(readJournal().contains("grep-SSE_C400000")).as("journaled").isTrue();
           assertThat(filesContaining("cache", List.of(PUBLIC))).isNotEmpty();
         });
 
@@ -437,7 +436,21 @@ class EncryptionIT {
     for (var directory : List.of("origins", "cache", "postgres/data/pg_wal")) {
       assertThat(filesContaining(directory, forbidden)).isEmpty();
     }
+    assertThat(readJournal()).doesNotContain(forbidden);
     assertThat(String.join("\n", node.outputLines())).doesNotContain(forbidden);
+  }
+
+  private static String readJournal() throws Exception {
+    var text = new StringBuilder();
+    for (int disk = 1; Files.isDirectory(data.resolve("origins/disk-" + disk)); disk++) {
+      try (var files = Files.list(data.resolve("origins/disk-" + disk + "/journal"))) {
+        for (var file :
+            files.filter(path -> path.getFileName().toString().contains("-")).toList()) {
+          text.append(StoredText.read(file));
+        }
+      }
+    }
+    return text.toString();
   }
 
   @Test

@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -125,7 +124,7 @@ class JournaledAccessIT {
     var text = new StringBuilder();
     try (var files = Files.walk(root)) {
       for (var file : files.filter(path -> path.toString().contains("/journal/")).toList()) {
-        text.append(Files.isRegularFile(file) ? Files.readString(file, ISO_8859_1) : "");
+        text.append(Files.isRegularFile(file) ? StoredText.read(file) : "");
       }
     }
     return text.toString();

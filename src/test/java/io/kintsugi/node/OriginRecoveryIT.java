@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -257,7 +256,7 @@ class OriginRecoveryIT {
     for (var root : roots) {
       try (var files = Files.walk(root)) {
         for (var file : files.filter(Files::isRegularFile).toList()) {
-          assertThat(Files.readString(file, ISO_8859_1)).as("%s", file).doesNotContain(secrets);
+          assertThat(StoredText.read(file)).as("%s", file).doesNotContain(secrets);
         }
       }
     }
