@@ -379,6 +379,7 @@ components:
         write_enabled: {type: boolean}
         reserve_bytes: {type: integer}
         weight: {type: number}
+        remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
         warning:
           type: [string, "null"]
@@ -450,6 +451,7 @@ components:
           description: A number of bytes, or a size such as 500GB or 64MiB.
           minimum: -1
         weight: {type: number, minimum: 0}
+        remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
         credentials:
           type: object
           writeOnly: true
@@ -530,6 +532,7 @@ components:
           description: A number of bytes, or a size such as 500GB or 64MiB.
           minimum: -1
         weight: {type: number, minimum: 0}
+        remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
         credentials:
           type: object
           writeOnly: true

@@ -729,6 +729,7 @@ public final class KintsugiNode {
               .put("costPerGb", origin.costPerGb())
               .put("sizeThresholdBytes", origin.sizeThresholdBytes())
               .put("weight", origin.weight())
+              .put("remote", origin.remoteOverride())
               .put("role", Objects.toString(origin.role(), null)));
     }
     var access = config.originAccess();

@@ -84,6 +84,7 @@ final class OriginConfigParser {
         .costPerGb(cost)
         .sizeThresholdBytes(parseSize(errorPrefix + "size_threshold", table.sizeThreshold))
         .weight(weight)
+        .remote(table.remote)
         .role(role == OriginRole.SHARDS ? null : role)
         .build();
   }

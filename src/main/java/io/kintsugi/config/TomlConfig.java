@@ -150,6 +150,8 @@ record TomlConfig(
 
     @JsonProperty @Nullable Double weight;
 
+    @JsonProperty @Nullable Boolean remote;
+
     /// `shards`, or `files` for an origin that holds plain files of a tree.
     @JsonProperty @Nullable String role;
 

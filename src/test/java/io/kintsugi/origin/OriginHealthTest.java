@@ -297,7 +297,8 @@ class OriginHealthTest {
 
   private void enable(boolean enabled) throws Exception {
     var change =
-        new OriginChange(null, null, null, enabled, null, null, null, null, null, null, null, null);
+        new OriginChange(
+            null, null, null, enabled, null, null, null, null, null, null, null, null, null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
   }
 

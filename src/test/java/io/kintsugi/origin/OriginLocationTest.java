@@ -67,7 +67,7 @@ class OriginLocationTest {
   private void change(String id, Map<String, String> settings) throws Exception {
     var change =
         new OriginChange(
-            settings, null, null, null, null, null, null, null, null, null, null, null);
+            settings, null, null, null, null, null, null, null, null, null, null, null, null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
   }
 
@@ -233,7 +233,8 @@ class OriginLocationTest {
             null,
             null,
             null,
-            new OriginCredentials(Map.of("password", "stored")));
+            new OriginCredentials(Map.of("password", "stored")),
+            null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", change));
     assertFails(INVALID_REQUEST, "given again", () -> change("nas", Map.of("host", "evil")));
   }
@@ -257,7 +258,7 @@ class OriginLocationTest {
       for (boolean enabled : List.of(false, true)) {
         var change =
             new OriginChange(
-                null, null, null, enabled, null, null, null, null, null, null, null, null);
+                null, null, null, enabled, null, null, null, null, null, null, null, null, null);
         fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
       }
       return String.valueOf(check(id).reason());

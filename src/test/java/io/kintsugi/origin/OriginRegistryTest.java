@@ -69,7 +69,8 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class OriginRegistryTest {
   private static final OriginChange NO_CHANGE =
-      new OriginChange(null, null, null, null, null, null, null, null, null, null, null, null);
+      new OriginChange(
+          null, null, null, null, null, null, null, null, null, null, null, null, null);
 
   @TempDir Path directory;
   private OriginFixture fixture;
@@ -138,7 +139,7 @@ class OriginRegistryTest {
     create(local("disk-2"));
     change(
         "disk-1",
-        new OriginChange(null, 7, "shelf", null, null, null, null, null, 0.5, 9L, 2.0, null));
+        new OriginChange(null, 7, "shelf", null, null, null, null, null, 0.5, 9L, 2.0, null, null));
     fixture.stop(first);
     fixture.start();
     assertThat(ids()).containsExactly("disk-1", "disk-2");
@@ -222,7 +223,8 @@ class OriginRegistryTest {
     fixture.origin("disk-1").origin("disk-2").start();
     change(
         "disk-1",
-        new OriginChange(null, null, null, null, null, false, null, null, null, null, null, null));
+        new OriginChange(
+            null, null, null, null, null, false, null, null, null, null, null, null, null));
     assertThat(fixture.state("disk-1").writable()).isFalse();
     var placement =
         fixture.request(
@@ -232,7 +234,8 @@ class OriginRegistryTest {
     assertThat(placement.poolSize()).isEqualTo(2);
     change(
         "disk-1",
-        new OriginChange(null, null, null, null, null, true, null, null, null, null, null, null));
+        new OriginChange(
+            null, null, null, null, null, true, null, null, null, null, null, null, null));
     assertThat(fixture.state("disk-1").writable()).isTrue();
     assertFails(NOT_FOUND, () -> change("unknown-id", NO_CHANGE), "unknown-id");
   }
@@ -243,7 +246,8 @@ class OriginRegistryTest {
     fixture.origin("disk-1").start();
     change(
         "disk-1",
-        new OriginChange(null, null, null, null, null, null, 0L, 1000L, null, null, null, null));
+        new OriginChange(
+            null, null, null, null, null, null, 0L, 1000L, null, null, null, null, null));
     fixture.request(OriginRegistryContract.LIST_VIEWS, new ListViews());
     var state = fixture.state("disk-1");
     assertThat(state.totalBytes()).isEqualTo(1000);

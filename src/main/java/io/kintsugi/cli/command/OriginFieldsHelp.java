@@ -17,6 +17,7 @@ final class OriginFieldsHelp implements IModelTransformer {
         node             with add: the node that has the disk; default: the node asked
         domain           shared by origins that can fail together
         priority         lower is preferred; default 100
+        remote           true if slow or metered; default: true for s3 and sftp
         capacity, reserve_bytes, size_threshold   sizes, such as 500GB
         enabled, read_enabled, write_enabled      true or false
         cost_per_gb, weight                       used by placement strategies

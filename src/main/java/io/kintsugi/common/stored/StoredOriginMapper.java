@@ -51,7 +51,8 @@ public final class StoredOriginMapper {
         origin.costPerGb(),
         origin.sizeThresholdBytes(),
         origin.weight(),
-        origin.role() == null ? null : origin.role().label());
+        origin.role() == null ? null : origin.role().label(),
+        origin.remoteOverride());
   }
 
   public static OriginDefinition fromStored(StoredOriginDefinition origin) {
@@ -69,6 +70,7 @@ public final class StoredOriginMapper {
         origin.costPerGb(),
         origin.sizeThresholdBytes(),
         origin.weight(),
-        origin.role() == null ? null : LabeledEnum.parse(OriginRole.class, origin.role()));
+        origin.role() == null ? null : LabeledEnum.parse(OriginRole.class, origin.role()),
+        origin.remote());
   }
 }

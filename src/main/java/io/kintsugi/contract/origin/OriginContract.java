@@ -159,6 +159,7 @@ public final class OriginContract {
   /// @param device the device that stores a shard origin, or null if unknown
   /// @param node the node that hosts the origin, or null if there is none
   /// @param zone the zone label of that node, or null
+  /// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
   public record OriginState(
       String id,
       OriginKind kind,
@@ -181,7 +182,8 @@ public final class OriginContract {
       List<String> flags,
       @Nullable String device,
       @Nullable String node,
-      @Nullable String zone) {
+      @Nullable String zone,
+      @Nullable Boolean remoteOverride) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -246,6 +248,7 @@ public final class OriginContract {
           flags,
           null,
           null,
+          null,
           null);
     }
 
@@ -272,7 +275,13 @@ public final class OriginContract {
           flags,
           device,
           newNode,
-          newZone);
+          newZone,
+          remoteOverride);
+    }
+
+    /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
+    public boolean remote() {
+      return remoteOverride == null ? kind.isRemoteByDefault() : remoteOverride;
     }
 
     /// Returns the node whose loss takes this origin with it, or null for a shared origin.

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param weight the origin's relative share under ConsistentHash
 /// @param role `files` for an origin that exposes user files unchanged; `shards` or null for one
 ///   that stores shards
+/// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
 public record OriginDefinition(
     String id,
     OriginKind kind,
@@ -30,7 +31,8 @@ public record OriginDefinition(
     double costPerGb,
     @Nullable Long sizeThresholdBytes,
     double weight,
-    @Nullable OriginRole role) {
+    @Nullable OriginRole role,
+    @Nullable Boolean remoteOverride) {
   public static final int DEFAULT_PRIORITY = 100;
 
   /// Leaves space for markers, the journal and heals.
@@ -42,6 +44,11 @@ public record OriginDefinition(
 
   public boolean holdsFiles() {
     return role == OriginRole.FILES;
+  }
+
+  /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
+  public boolean remote() {
+    return remoteOverride == null ? kind.isRemoteByDefault() : remoteOverride;
   }
 
   /// Creates a definition with default values.
@@ -60,6 +67,7 @@ public record OriginDefinition(
         0,
         null,
         1,
+        null,
         null);
   }
 
@@ -83,7 +91,8 @@ public record OriginDefinition(
         costPerGb,
         sizeThresholdBytes,
         weight,
-        role);
+        role,
+        remoteOverride);
   }
 
   public Builder toBuilder() {
@@ -106,6 +115,7 @@ public record OriginDefinition(
     private @Nullable Long sizeThresholdBytes;
     private double weight;
     private @Nullable OriginRole role;
+    private @Nullable Boolean remoteOverride;
 
     private Builder(OriginDefinition source) {
       id = source.id;
@@ -122,6 +132,7 @@ public record OriginDefinition(
       sizeThresholdBytes = source.sizeThresholdBytes;
       weight = source.weight;
       role = source.role;
+      remoteOverride = source.remoteOverride;
     }
 
     public Builder settings(@Nullable Map<String, String> value) {
@@ -187,6 +198,11 @@ public record OriginDefinition(
       return this;
     }
 
+    public Builder remote(@Nullable Boolean value) {
+      remoteOverride = value == null ? remoteOverride : value;
+      return this;
+    }
+
     public OriginDefinition build() {
       return new OriginDefinition(
           id,
@@ -202,7 +218,8 @@ public record OriginDefinition(
           costPerGb,
           sizeThresholdBytes,
           weight,
-          role);
+          role,
+          remoteOverride);
     }
   }
 }

@@ -57,6 +57,12 @@ public enum OriginKind implements LabeledEnum {
     return this != LOCAL;
   }
 
+  /// Returns whether such an origin is assumed to be slow or metered. Shares are usually on the
+  /// local network.
+  public boolean isRemoteByDefault() {
+    return this == S3 || this == SFTP;
+  }
+
   public List<String> requiredSettings() {
     return splitNames(required);
   }

@@ -96,7 +96,8 @@ public final class OriginRegistryContract {
       @Nullable Double costPerGb,
       @Nullable Long sizeThresholdBytes,
       @Nullable Double weight,
-      @Nullable OriginCredentials credentials) {
+      @Nullable OriginCredentials credentials,
+      @Nullable Boolean remote) {
     public OriginChange {
       settings = settings == null ? null : Map.copyOf(settings);
     }
@@ -113,7 +114,8 @@ public final class OriginRegistryContract {
           .capacityBytes(capacityBytes)
           .costPerGb(costPerGb)
           .sizeThresholdBytes(sizeThresholdBytes)
-          .weight(weight);
+          .weight(weight)
+          .remote(remote);
     }
   }
 

@@ -48,6 +48,7 @@ public record OriginConfig(
           "costPerGb",
           "sizeThresholdBytes",
           "weight",
+          "remote",
           "role");
   private static final Set<String> POOL_KEYS =
       Set.of(
@@ -109,6 +110,10 @@ public record OriginConfig(
 
     public String domain() {
       return definition.domain();
+    }
+
+    public boolean remote() {
+      return definition.remote();
     }
 
     public long reserveBytes() {
@@ -190,6 +195,7 @@ public record OriginConfig(
             .costPerGb(entry.getDouble("costPerGb"))
             .sizeThresholdBytes(entry.getLong("sizeThresholdBytes"))
             .weight(entry.getDouble("weight"))
+            .remote(entry.getBoolean("remote"))
             .role(role == null ? null : LabeledEnum.parse(OriginRole.class, role))
             .build());
   }

@@ -99,6 +99,7 @@ public final class OriginDefinitionMerger {
     addIfDifferent(names, "cost_per_gb", a.costPerGb(), b.costPerGb());
     addIfDifferent(names, "size_threshold", a.sizeThresholdBytes(), b.sizeThresholdBytes());
     addIfDifferent(names, "weight", a.weight(), b.weight());
+    addIfDifferent(names, "remote", a.remote(), b.remote());
     var settings = new TreeSet<>(a.settings().keySet());
     settings.addAll(b.settings().keySet());
     settings.forEach(

@@ -261,7 +261,8 @@ public final class OriginHealthTracker {
         flags,
         device,
         null,
-        null);
+        null,
+        liveConfig.remote());
   }
 
   public OriginHealth report(OriginState state) {

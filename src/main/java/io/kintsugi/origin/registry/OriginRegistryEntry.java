@@ -278,7 +278,8 @@ final class OriginRegistryEntry {
         flags,
         reported.device(),
         owner,
-        zone);
+        zone,
+        definition.remoteOverride());
   }
 
   private OriginState undeployedState(OriginDefinition definition) {
@@ -318,6 +319,10 @@ final class OriginRegistryEntry {
         Instant.EPOCH,
         failure == null ? reason : failure,
         null,
-        flags);
+        flags,
+        null,
+        null,
+        null,
+        definition.remoteOverride());
   }
 }

@@ -156,7 +156,8 @@ public final class OriginRegistryResource {
         body.number("cost_per_gb"),
         body.sizeBytes("size_threshold"),
         body.number("weight"),
-        readCredentials(body));
+        readCredentials(body),
+        body.flag("remote"));
   }
 
   private static Map<String, String> readSettings(JsonFieldReader body, boolean creating) {

@@ -35,7 +35,8 @@ public final class PoolJsonMapper {
             .put("settings", settings)
             .put("credentials", new JsonArray(view.credentials()))
             .put("source", view.source())
-            .put("role", role(definition.holdsFiles()));
+            .put("role", role(definition.holdsFiles()))
+            .put("remote", definition.remote());
     backend(view).forEach(field -> body.put(field.getKey(), field.getValue()));
     var drain = view.drain();
     return body.put("drain", drain == null ? null : toJson(drain));

@@ -41,7 +41,8 @@ public final class OriginChanges {
       double costPerGb,
       @Nullable Long sizeThresholdBytes,
       double weight,
-      @Nullable String role) {}
+      @Nullable String role,
+      @Nullable Boolean remote) {}
 
   /// The body of changes that only identify an origin.
   public record OriginReference(String originId) {}
