@@ -34,13 +34,19 @@ public final class TransferMemoryLimiter {
   /// Client writes count as moving for this long after a large one has been admitted.
   private static final Duration CLIENT_WRITE_TURNOVER = Duration.ofSeconds(2);
 
+  /// More read-ahead than this would be held for slow clients, and would push the blocks of fast
+  /// ones out of the off-heap pool.
+  private static final int READ_AHEAD_DIVISOR = 4;
+
+  private static final long MIN_READ_AHEAD_SHARE_BYTES = 32 << 20;
   private static final int BRIEF_RESERVE_DIVISOR = 8;
   private static final int SMALL_WRITE_DIVISOR = 64;
 
   public enum Use {
     /// A few blocks of a download, or a small write. It may use the whole budget.
     BRIEF,
-    /// The read-ahead of a download. It is granted only while nobody waits.
+    /// The read-ahead of a download. It is granted only while nobody waits, and all of them
+    /// together get a quarter of a large budget.
     READ_AHEAD,
     /// A write whose data is at hand: a staged upload, a copy or a restripe.
     WRITE,
@@ -214,13 +220,13 @@ public final class TransferMemoryLimiter {
 
   /// Revokes idle permits as needed. Returns null if that is not enough.
   private @Nullable Permit tryGrant(Use use, long costBytes) {
-    if (!isWithinShare(use, costBytes)) {
+    if (!isWithinShare(use, costBytes) || (use == Use.READ_AHEAD && !freeReadAhead(costBytes))) {
       return null;
     }
     long chargedBytes = charge(use, costBytes);
     var minIdleTime = use == Use.READ_AHEAD ? REVOKE_FOR_READ_AHEAD_AFTER : REVOKE_AFTER;
     while (!fits(use, chargedBytes)) {
-      if (idle.isEmpty() || env.nanos() - idle.getFirst().idleSinceNanos < minIdleTime.toNanos()) {
+      if (idle.isEmpty() || !idle.getFirst().isIdleFor(minIdleTime)) {
         return null;
       }
       idle.getFirst().revoke();
@@ -229,6 +235,20 @@ public final class TransferMemoryLimiter {
       lastClientWriteNanos = env.nanos();
     }
     return new Permit(use, chargedBytes);
+  }
+
+  /// Revokes the read-ahead of slow downloads until this much fits into the share for reading
+  /// ahead.
+  private boolean freeReadAhead(long costBytes) {
+    long shareBytes = Math.max(budgetBytes / READ_AHEAD_DIVISOR, MIN_READ_AHEAD_SHARE_BYTES);
+    while (used(Use.READ_AHEAD) > Math.max(0, shareBytes - costBytes)) {
+      var longestIdle = idle.stream().filter(permit -> permit.use == Use.READ_AHEAD).findFirst();
+      if (longestIdle.isEmpty() || !longestIdle.get().isIdleFor(REVOKE_FOR_READ_AHEAD_AFTER)) {
+        return false;
+      }
+      longestIdle.get().revoke();
+    }
+    return true;
   }
 
   private void admitWaiting() {
@@ -328,6 +348,10 @@ public final class TransferMemoryLimiter {
       return use == Use.READ_AHEAD
           && hasWaitersForMemory()
           && env.nanos() - grantedNanos > READ_AHEAD_TURN.toNanos();
+    }
+
+    private boolean isIdleFor(Duration time) {
+      return env.nanos() - idleSinceNanos >= time.toNanos();
     }
 
     private void revoke() {

@@ -90,6 +90,25 @@ class TransferMemoryLimiterTest {
   }
 
   @Test
+  void slowDownloadsHoldAtMostAQuarterOfALargeBudgetForReadAhead() {
+    var large = new TransferMemoryLimiter(time, 512 * MIB, new SimpleMeterRegistry());
+    var revoked = new ArrayList<String>();
+    Objects.requireNonNull(large.tryAcquire(Use.BRIEF, MIB)).markIdle(() -> revoked.add("brief"));
+    for (int i = 0; i < 16; i++) {
+      var name = "slow " + i;
+      Objects.requireNonNull(large.tryAcquire(Use.READ_AHEAD, 8 * MIB))
+          .markIdle(() -> revoked.add(name));
+    }
+    assertThat(large.tryAcquire(Use.READ_AHEAD, 8 * MIB)).isNull();
+
+    time.advance(Duration.ofMillis(250));
+
+    assertThat(large.tryAcquire(Use.READ_AHEAD, 8 * MIB)).isNotNull();
+    assertThat(revoked).containsExactly("slow 0");
+    assertThat(large.usedBytes()).isEqualTo(129 * MIB);
+  }
+
+  @Test
   void streamOfBriefUsesDoesNotStarveAWrite() {
     var running = new ArrayDeque<Future<Permit>>();
     for (int i = 0; i < 200; i++) {
