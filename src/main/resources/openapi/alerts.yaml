@@ -353,7 +353,8 @@ components:
       type: object
       description: >-
         Absent fields keep their value or default. A new rule requires name, metric and threshold.
-        The texts may contain {value}, {percent}, {duration} and label names in braces.
+        The texts may contain {value}, {percent}, {duration}, label names in braces and, for
+        part_healthy, {reason}.
       properties:
         name: {type: [string, "null"]}
         enabled: {type: [boolean, "null"]}

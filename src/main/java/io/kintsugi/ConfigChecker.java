@@ -116,6 +116,7 @@ final class ConfigChecker {
     } else {
       lines.addAll(LayoutReport.describe(origins.size(), origins));
     }
+    lines.addAll(LayoutReport.describeMounts(config));
     return lines;
   }
 

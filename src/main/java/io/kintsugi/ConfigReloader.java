@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.common.MountCheck;
 import io.kintsugi.config.ConfigDiff;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.NodeMode;
@@ -66,6 +67,11 @@ final class ConfigReloader {
     } catch (RuntimeException e) {
       LOG.error("Reload was applied only in part; repeat it cause=\"{}\"", describe(e));
       return;
+    }
+    if (!next.shardOrigins().equals(current.shardOrigins())) {
+      MountCheck.findWarnings(next.shardOrigins(), next.dataDir())
+          .forEach((id, warning) ->
+              LOG.warn("Disk may not be mounted origin={} detail=\"{}\"", id, warning));
     }
     var applied = ConfigDiff.changedSettings(current, next);
     current = next;

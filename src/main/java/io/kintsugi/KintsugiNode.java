@@ -28,6 +28,10 @@ import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.KintsugiException;
@@ -485,6 +489,15 @@ public final class KintsugiNode {
     }
   }
 
+  /// Returns the shard origins, or none if they cannot be listed.
+  List<OriginState> listOrigins() {
+    return bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(Origins::origins)
+        .otherwise(List.of())
+        .await();
+  }
+
   boolean isKeyCopyConfirmed() {
     return bus()
         .request(BackupContract.GET_CLUSTER_KEY_STATE, new GetClusterKeyState())
@@ -650,7 +663,10 @@ public final class KintsugiNode {
       case "object" ->
           json.put("keyFile", keyFile(config).toString()).put("spoolDirectory", spoolDirectory());
       case "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
-      case "member" -> json.put("startedAt", Instant.now().toString());
+      case "member" ->
+          json.put("startedAt", Instant.now().toString())
+              .put("dataDir", config.dataDir().toString())
+              .put("databaseCertificate", findDatabaseCertificate());
       case "rest" ->
           json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
       case "grpc" ->
@@ -660,6 +676,12 @@ public final class KintsugiNode {
       default -> {}
     }
     return json.mergeIn(new JsonObject(entry.config()), true);
+  }
+
+  private @Nullable String findDatabaseCertificate() {
+    var uri = config.postgresUri();
+    var file = uri == null ? null : PgConnectionConfig.parse(uri).tls().certificate();
+    return file == null ? null : file.toString();
   }
 
   private void addAccessConfig(JsonObject json) {

@@ -1,7 +1,11 @@
 package io.kintsugi;
 
 import io.kintsugi.catalog.bucket.BucketValidator;
+import io.kintsugi.common.MountCheck;
 import io.kintsugi.common.MountProbe;
+import io.kintsugi.config.NodeConfig;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import java.io.IOException;
@@ -33,6 +37,24 @@ final class LayoutReport {
     findSharedDevices(configured, LayoutReport::findDevice)
         .forEach(paths -> lines.add(sharedDeviceWarning(paths)));
     return lines;
+  }
+
+  /// Warns about disks that seem not to be mounted.
+  static List<String> describeMounts(NodeConfig config) {
+    return MountCheck.findWarnings(config.shardOrigins(), config.dataDir()).values().stream()
+        .map(warning -> "warning: " + warning)
+        .toList();
+  }
+
+  /// Warns about the origins of a node that it has probed and cannot use.
+  static List<String> describeUnused(List<OriginState> origins, String node) {
+    return origins.stream()
+        .filter(origin -> node.equals(origin.node()) && !origin.owned())
+        .filter(origin -> origin.health() == HealthStatus.UNHEALTHY)
+        .map(origin ->
+            "warning: origin %s at %s is not in use: %s"
+                .formatted(origin.id(), origin.path(), origin.reason()))
+        .toList();
   }
 
   static List<String> describe(

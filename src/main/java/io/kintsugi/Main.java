@@ -212,6 +212,10 @@ public final class Main {
     } else if (!config.shardOrigins().isEmpty()) {
       LayoutReport.describe(node.poolSize(), config.shardOrigins()).forEach(System.out::println);
     }
+    LayoutReport.describeMounts(config).forEach(System.out::println);
+    if (!node.awaitsRecovery()) {
+      LayoutReport.describeUnused(node.listOrigins(), config.node()).forEach(System.out::println);
+    }
     if ("root".equals(System.getProperty("user.name"))) {
       System.out.println("warning: running as root; use an unprivileged account instead");
     }

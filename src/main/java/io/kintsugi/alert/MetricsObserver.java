@@ -1,7 +1,11 @@
 package io.kintsugi.alert;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.alert.rule.Observations;
 import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.common.health.ComponentHealth;
+import io.kintsugi.common.health.HealthSurvey;
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.AggregateSeries;
@@ -32,6 +36,18 @@ final class MetricsObserver {
   private static final Map<String, Integer> WORKING_DATABASE =
       Map.of("database_up", 1, "database_commits_blocked", 0);
 
+  private static final String PART_HEALTHY = "part_healthy";
+
+  /// The verticles behind the components. As a label, they limit an inhibition to its own service.
+  private static final Map<String, String> SERVICE_BY_PART =
+      Map.of(
+          "scanner", "scan",
+          "heal", "heal",
+          "gc", "gc",
+          "journal", "journal",
+          "trees", "federation",
+          "catalog", "catalog");
+
   private final RuntimeEnvironment env;
 
   MetricsObserver(RuntimeEnvironment env) {
@@ -59,7 +75,43 @@ final class MetricsObserver {
                         values.put(batch.get(i), response.values().get(i));
                       }
                     }))
-        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources, userMetrics)));
+        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources, userMetrics)))
+        .compose(observations -> addComponentHealth(selectors, observations));
+  }
+
+  /// Takes the health of the components from the survey that also answers the status endpoints.
+  private Future<Observations> addComponentHealth(
+      List<SeriesSelector> selectors, Observations observations) {
+    var wanted = selectors.stream().filter(each -> each.metric().equals(PART_HEALTHY)).toList();
+    if (wanted.isEmpty()) {
+      return Future.succeededFuture(observations);
+    }
+    return new HealthSurvey(env)
+        .checkWithHardware()
+        .map(snapshot -> {
+          var series = snapshot.components().stream().map(MetricsObserver::toSeries).toList();
+          wanted.forEach(selector -> observations.values().put(selector, select(series, selector)));
+          observations
+              .resources()
+              .put("part", snapshot.components().stream().map(ComponentHealth::name).toList());
+          return observations;
+        });
+  }
+
+  private static SeriesValue toSeries(ComponentHealth component) {
+    var name = component.name();
+    var service = SERVICE_BY_PART.get(name);
+    return new SeriesValue(
+        service == null ? Map.of("part", name) : Map.of("part", name, "service", service),
+        component.isImpaired() ? 0 : 1,
+        false,
+        requireNonNullElse(component.errorMessage(), component.status().toString()));
+  }
+
+  private static List<SeriesValue> select(List<SeriesValue> series, SeriesSelector selector) {
+    return series.stream()
+        .filter(value -> value.labels().entrySet().containsAll(selector.labels().entrySet()))
+        .toList();
   }
 
   /// Like [#query], but after a failure observes only the services that are down: `metrics`, which
@@ -81,10 +133,7 @@ final class MetricsObserver {
     var selectors = rules.stream().map(AlertRule::selector).toList();
     var values = new HashMap<SeriesSelector, List<SeriesValue>>();
     for (var selector : selectors) {
-      var matching =
-          down.stream()
-              .filter(value -> value.labels().entrySet().containsAll(selector.labels().entrySet()))
-              .toList();
+      var matching = select(down, selector);
       if (selector.metric().equals("service_up") && !matching.isEmpty()) {
         values.put(selector, matching);
       }

@@ -88,7 +88,7 @@ public final class MountTable {
   }
 
   /// The kernel escapes whitespace and backslashes as three octal digits.
-  private static String unescape(String field) {
+  static String unescape(String field) {
     return field
         .replace("\\040", " ")
         .replace("\\011", "\t")

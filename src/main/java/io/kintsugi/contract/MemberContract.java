@@ -79,7 +79,8 @@ public final class MemberContract {
       boolean stopping,
       List<VerticleState> verticles,
       Map<String, Integer> ports,
-      @Nullable Instant httpsCertificateExpires) {
+      @Nullable Instant httpsCertificateExpires,
+      @Nullable HostCondition host) {
     public NodeInfo {
       verticles = List.copyOf(verticles);
       ports = Map.copyOf(ports);
@@ -93,9 +94,20 @@ public final class MemberContract {
         boolean stopping,
         List<VerticleState> verticles,
         Map<String, Integer> ports) {
-      this(node, version, startedAt, ready, stopping, verticles, ports, null);
+      this(node, version, startedAt, ready, stopping, verticles, ports, null, null);
     }
   }
+
+  /// The state of a node's machine. A value is null while it is unknown or does not apply.
+  ///
+  /// @param freeBytes the space left for the data directory or the embedded database, whichever has
+  ///   less
+  /// @param clockSuspect whether the clock has jumped or differs from the database's
+  /// @param databaseCertificateExpires of the `sslcert` with which the node logs in
+  public record HostCondition(
+      @Nullable Long freeBytes,
+      @Nullable Boolean clockSuspect,
+      @Nullable Instant databaseCertificateExpires) {}
 
   /// Deployment result of one verticle.
   ///

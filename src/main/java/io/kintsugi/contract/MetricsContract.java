@@ -7,6 +7,7 @@ import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Bus API for reporting counters and reading the node's metrics.
 public final class MetricsContract {
@@ -180,9 +181,15 @@ public final class MetricsContract {
   /// The aggregate of one series.
   ///
   /// @param partial whether the history is shorter than the window, as it is after a restart
-  public record SeriesValue(Map<String, String> labels, double value, boolean partial) {
+  /// @param reason explains the value; unlike a label, it does not identify the series
+  public record SeriesValue(
+      Map<String, String> labels, double value, boolean partial, @Nullable String reason) {
     public SeriesValue {
       labels = Map.copyOf(labels);
+    }
+
+    public SeriesValue(Map<String, String> labels, double value, boolean partial) {
+      this(labels, value, partial, null);
     }
   }
 

@@ -152,6 +152,12 @@ public interface StorageDriver extends AutoCloseable {
     return false;
   }
 
+  /// Returns the mount point on which the machine should have mounted the root's file system but
+  /// has not, or null.
+  default @Nullable String findMissingMount() {
+    return null;
+  }
+
   /// Durably creates the root and any missing parents.
   void createRoot() throws DriverException;
 
@@ -246,6 +252,27 @@ public interface StorageDriver extends AutoCloseable {
       throws DriverException {
     throw new DriverException(
         new DriverError.Io(name, "this origin type does not support range copies"));
+  }
+
+  /// Returns whether a file has further hard links and may be [overwritten][#overwrite]. Replacing
+  /// it would leave the other names with the old content.
+  default boolean canOverwriteLinked(String name) throws DriverException {
+    return false;
+  }
+
+  /// Durably overwrites a range of a file for which [#canOverwriteLinked] holds, and restores its
+  /// attributes and modification time. Not atomic: a crash can leave part of the range written and
+  /// the time changed.
+  ///
+  /// @param expected the call fails unless the file still has this size and modification time
+  default void overwrite(String name, Entry expected, long position, ByteBuffer bytes)
+      throws DriverException {
+    throw new DriverException(new DriverError.Io(name, "this origin type cannot overwrite files"));
+  }
+
+  /// Durably sets the modification time after an interrupted [#overwrite].
+  default void restoreModifiedTime(String name, Instant modified) throws DriverException {
+    throw new DriverException(new DriverError.Io(name, "this origin type cannot overwrite files"));
   }
 
   /// Returns the interval within which two writes may get the same modification time. Zero if the

@@ -38,12 +38,15 @@ final class LocalNodeInfo {
   private final RuntimeEnvironment env;
   private final String version;
   private final Instant startedAt;
+  private final HostConditionMonitor host;
   private final Map<String, ServiceProblem> problems = new HashMap<>();
   private DeploymentState deployment = new DeploymentState(false, false, List.of(), Map.of());
   private long deploymentChangedNanos;
   private long workerSeenNanos;
 
-  LocalNodeInfo(RuntimeEnvironment env, String version, Instant startedAt) {
+  LocalNodeInfo(
+      RuntimeEnvironment env, String version, Instant startedAt, HostConditionMonitor host) {
+    this.host = host;
     this.env = env;
     this.version = version;
     this.startedAt = startedAt;
@@ -78,7 +81,8 @@ final class LocalNodeInfo {
             deployment.stopping(),
             deployment.verticles().stream().map(this::addCurrentProblem).toList(),
             deployment.ports(),
-            deployment.httpsCertificateExpires()));
+            deployment.httpsCertificateExpires(),
+            host.latest()));
   }
 
   private VerticleState addCurrentProblem(VerticleState verticle) {

@@ -20,11 +20,14 @@ public final class MemberVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
+    var host = new HostConditionMonitor(vertx, env, config());
+    host.start();
     var nodeInfo =
         new LocalNodeInfo(
             env,
             config().getString("version", "unknown"),
-            Instant.parse(config().getString("startedAt", env.clock().instant().toString())));
+            Instant.parse(config().getString("startedAt", env.clock().instant().toString())),
+            host);
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
     env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
     env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);

@@ -14,6 +14,7 @@ import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.ListHeals;
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.MemberContract.HostCondition;
 import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.ScanContract;
@@ -71,6 +72,9 @@ final class ConditionCollector {
   /// Two minutes by default, which covers the takeover of a lease.
   private static final int UNKNOWN_JOB_POLLS = 24;
 
+  /// Settings change rarely, so they are read once a minute by default.
+  private static final int POLLS_PER_SETTINGS_POLL = 12;
+
   private static final Map<String, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus>>
       STATUS_CALLS =
           Map.of(
@@ -88,6 +92,7 @@ final class ConditionCollector {
   private final MetricsCollector collector;
   private final Duration pollInterval;
   private final JobGauges jobs;
+  private final SettingsGauges settings;
 
   /// The epoch stands for no failure, which must be distinguishable from missing data.
   private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
@@ -118,6 +123,7 @@ final class ConditionCollector {
     this.collector = collector;
     this.pollInterval = pollInterval;
     jobs = new JobGauges(pollInterval.multipliedBy(UNKNOWN_JOB_POLLS));
+    settings = new SettingsGauges(env);
   }
 
   void start() {
@@ -127,6 +133,7 @@ final class ConditionCollector {
         .subscribe(
             DatabaseContract.REPAIR_REPORTED, status -> databaseRepairs = status.completed());
     poll(this::pollServices);
+    pollSettings();
     poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
     poll(this::pollScans);
     poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
@@ -153,6 +160,11 @@ final class ConditionCollector {
 
   private void poll(Supplier<Future<?>> source) {
     source.get().onComplete(_ -> env.after(pollInterval, () -> poll(source)));
+  }
+
+  private void pollSettings() {
+    var interval = pollInterval.multipliedBy(POLLS_PER_SETTINGS_POLL);
+    settings.refresh().onComplete(_ -> env.after(interval, this::pollSettings));
   }
 
   private <Q extends Record, A extends Record> Future<A> request(
@@ -240,9 +252,16 @@ final class ConditionCollector {
 
   /// Omits disabled origins, which are down on purpose.
   private List<OriginState> origins() {
+    return allOrigins().stream().filter(origin -> !isDisabled(origin)).toList();
+  }
+
+  private static boolean isDisabled(OriginState origin) {
+    return origin.flags().contains(OriginState.DISABLED);
+  }
+
+  private List<OriginState> allOrigins() {
     var all = new ArrayList<>(collector.origins());
     all.addAll(requireNonNullElse(fileOrigins, List.of()));
-    all.removeIf(origin -> origin.flags().contains(OriginState.DISABLED));
     return all;
   }
 
@@ -262,6 +281,10 @@ final class ConditionCollector {
     if (nodeNames != null && originsKnown) {
       var originIds = origins().stream().map(OriginState::id).toList();
       resources.put(JobGauges.ID_LABEL, JobGauges.possibleIds(nodeNames, originIds));
+    }
+    var channels = settings.channelNames();
+    if (channels != null) {
+      resources.put("channel", channels);
     }
     var buckets = collector.buckets();
     if (buckets != null) {
@@ -296,10 +319,15 @@ final class ConditionCollector {
       sink.accept(ConditionGauge.ORIGIN_UP, labels, origin.online() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_STALLED, labels, origin.stalled() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_DEVICE_FAILING, labels, origin.deviceFailing() ? 1 : 0);
+      collectImpairments(origin, labels, sink);
       if (origin.online() && origin.reportsCapacity()) {
         double free = origin.freeBytes() / (double) origin.totalBytes();
         sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
       }
+    }
+    for (var origin : allOrigins()) {
+      var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
+      sink.accept(ConditionGauge.ORIGIN_DISABLED, labels, isDisabled(origin) ? 1 : 0);
     }
     for (var id : requireNonNullElse(unconfiguredIds, List.<String>of())) {
       if (origins().stream().noneMatch(origin -> origin.id().equals(id))) {
@@ -323,6 +351,7 @@ final class ConditionCollector {
             ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
     collectHealProgress(sink);
     jobs.collect(sink);
+    settings.collect(sink);
     if (verification != null) {
       sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
       sink.accept(
@@ -332,6 +361,23 @@ final class ConditionCollector {
     if (durability != null) {
       sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
       collectVerificationAge(durability, sink);
+    }
+  }
+
+  /// A file origin, which has no incarnation, is read-only only if it is configured that way.
+  private static void collectImpairments(
+      OriginState origin, Map<String, String> labels, GaugeSink sink) {
+    boolean degraded = origin.online() && !MetricsCollector.isHealthy(origin);
+    boolean readOnly =
+        origin.incarnation() != null && origin.flags().contains(OriginState.READ_ONLY);
+    sink.accept(ConditionGauge.ORIGIN_DEGRADED, labels, degraded ? 1 : 0);
+    sink.accept(ConditionGauge.ORIGIN_READ_ONLY, labels, readOnly ? 1 : 0);
+    sink.accept(ConditionGauge.ORIGIN_SAFE_MODE, labels, origin.safeModeReason() == null ? 0 : 1);
+    // Nothing creates files on a read-only origin, and such file systems report no free inodes.
+    if (origin.online()
+        && origin.freeInodes() >= 0
+        && !origin.flags().contains(OriginState.READ_ONLY)) {
+      sink.accept(ConditionGauge.ORIGIN_FREE_INODES, labels, (double) origin.freeInodes());
     }
   }
 
@@ -392,12 +438,30 @@ final class ConditionCollector {
       }
     }
     for (var node : respondingNodes) {
+      if (node.host() != null) {
+        collectHost(node.host(), Map.of("node", node.node()), sink);
+      }
       if (node.httpsCertificateExpires() != null) {
         sink.accept(
             ConditionGauge.HTTPS_CERTIFICATE_REMAINING_SECONDS,
             Map.of("node", node.node()),
             remainingSeconds(node.httpsCertificateExpires()));
       }
+    }
+  }
+
+  private void collectHost(HostCondition host, Map<String, String> labels, GaugeSink sink) {
+    if (host.freeBytes() != null) {
+      sink.accept(ConditionGauge.NODE_FREE_BYTES, labels, host.freeBytes().doubleValue());
+    }
+    if (host.clockSuspect() != null) {
+      sink.accept(ConditionGauge.NODE_CLOCK_SUSPECT, labels, host.clockSuspect() ? 1 : 0);
+    }
+    if (host.databaseCertificateExpires() != null) {
+      sink.accept(
+          ConditionGauge.DATABASE_CERTIFICATE_REMAINING_SECONDS,
+          labels,
+          remainingSeconds(host.databaseCertificateExpires()));
     }
   }
 

@@ -14,6 +14,7 @@ import io.kintsugi.origin.registry.HostedOrigin;
 import io.kintsugi.origin.runtime.AbstractOrigin;
 import io.kintsugi.origin.runtime.HealthOverride;
 import io.kintsugi.origin.runtime.OriginIoStats;
+import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -117,6 +118,15 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
         hostedOrigin
             .healthTracker()
             .setThresholds(HealthThresholds.parse(config, liveConfig.kind()));
+      }
+    });
+  }
+
+  @Override
+  public final void setDraining(boolean draining) {
+    context.runOnContext(_ -> {
+      if (hostedOrigin instanceof ShardOrigin shardOrigin) {
+        shardOrigin.setDraining(draining);
       }
     });
   }

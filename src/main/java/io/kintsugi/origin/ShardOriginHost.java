@@ -206,6 +206,10 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         OriginGcContract.SET_SAFE_MODE.at(id),
         request -> Future.succeededFuture(origin.setSafeMode(request.reason())));
     var journal = new JournalFileStore(origin);
+    origin.setReleaseListener(() -> {
+      packs.closeIdleFiles();
+      journal.closeIdleFiles();
+    });
     bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> journal.list());
     bus.handle(OriginJournalContract.READ_JOURNAL.at(id), journal::read);
     writes.handle(OriginJournalContract.APPEND_JOURNAL.at(id), journal::append);

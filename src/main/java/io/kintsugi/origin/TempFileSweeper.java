@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.common.HousekeepingNames;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.driver.DriverException;
@@ -15,6 +16,7 @@ import io.kintsugi.origin.runtime.UserFilePaths;
 import io.kintsugi.origin.shard.ShardRemover;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
@@ -118,11 +120,13 @@ public final class TempFileSweeper {
     if (!knownWritten && origin.driver().list("", UserFilePaths::isReserved).isEmpty()) {
       return new SweepResult(0, 0, true);
     }
+    var excluded = new HashSet<>(excludedDirectories);
+    if (origin instanceof ShardOrigin) {
+      // Snapshots and recycle bins are not ours, and can be far larger than the origin.
+      excluded.addAll(origin.driver().list("", HousekeepingNames::matches));
+    }
     return new TempFileCleanup(
-            origin.driver(),
-            origin.env().clock().instant().minus(MIN_AGE),
-            excludedDirectories,
-            isOwnUpload)
+            origin.driver(), origin.env().clock().instant().minus(MIN_AGE), excluded, isOwnUpload)
         .sweep(TIME_BUDGET, random);
   }
 }

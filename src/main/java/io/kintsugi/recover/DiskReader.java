@@ -1,5 +1,6 @@
 package io.kintsugi.recover;
 
+import io.kintsugi.common.HousekeepingNames;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.JournalFileName;
@@ -53,7 +54,7 @@ final class DiskReader {
   }
 
   private static String describeMissingMarker(Path root) {
-    var names = root.toFile().list((_, name) -> !name.equals("lost+found"));
+    var names = root.toFile().list((_, name) -> !HousekeepingNames.matches(name));
     if (names == null) {
       return "does not exist";
     }

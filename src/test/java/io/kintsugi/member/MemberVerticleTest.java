@@ -12,6 +12,8 @@ import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
@@ -19,8 +21,10 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -30,6 +34,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
@@ -53,6 +58,24 @@ class MemberVerticleTest {
   @AfterEach
   void close() {
     vertx.close().await();
+  }
+
+  @Test
+  void measuresFreeSpaceAndClock(@TempDir Path dataDir) {
+    var client = TestBusClient.deploy(vertx);
+    bus.handle(
+        CatalogClockContract.CHECK_CLOCK,
+        _ -> Future.succeededFuture(new ClockVerdict(null, true)));
+    var monitor =
+        new HostConditionMonitor(vertx, client.env(), JsonObject.of("dataDir", dataDir.toString()));
+    client.create(() -> {
+      monitor.start();
+      return monitor;
+    });
+
+    await().until(() -> client.create(monitor::latest).freeBytes() != null);
+    assertThat(monitor.latest().freeBytes()).isPositive();
+    assertThat(monitor.latest().clockSuspect()).isTrue();
   }
 
   @Test
@@ -103,7 +126,10 @@ class MemberVerticleTest {
   void silentWorkerOrStalledStartBecomesAProblem(String name, boolean ready, String problem) {
     var client = TestBusClient.deploy(vertx);
     var time = new SimulatedTime(client.env());
-    var info = client.create(() -> new LocalNodeInfo(time, "1", Instant.EPOCH));
+    var info =
+        client.create(() ->
+            new LocalNodeInfo(
+                time, "1", Instant.EPOCH, new HostConditionMonitor(vertx, time, new JsonObject())));
     Supplier<List<VerticleState>> verticles =
         () -> client.runOnContext(() -> info.getNode(new GetNode())).verticles();
     bus.publish(

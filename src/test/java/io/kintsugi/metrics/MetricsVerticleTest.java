@@ -503,7 +503,8 @@ class MetricsVerticleTest {
         MemberContract.GET_NODE,
         _ ->
             Future.succeededFuture(
-                new NodeInfo("node-1", "1", AT, true, false, List.of(), Map.of(), expires.get())));
+                new NodeInfo(
+                    "node-1", "1", AT, true, false, List.of(), Map.of(), expires.get(), null)));
     deploy();
 
     assertFiresAndResolves(

@@ -47,6 +47,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the preconditions and the quarantine that protect user data during a file sync (B10).
 @ExtendWith(VertxExtension.class)
@@ -54,6 +56,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FileSyncSafetyTest {
   private static final int BYTES = 4 << 20;
   private static final String NAME = "films/one";
+  private static final FileTime LONG_AGO = FileTime.fromMillis(1_000_000_000_000L);
 
   /// `user::rw-,user:1234:r--,group::---,mask::r--,other::---`
   private static final String ACL = "AgAAAAEABgD/////AgAEANIEAAAEAAAA/////xAABAD/////IAAAAP////8=";
@@ -74,6 +77,10 @@ class FileSyncSafetyTest {
 
   private void start(Function<Path, StorageDriver> drivers) throws Exception {
     fixture.start(drivers);
+    createOrigins();
+  }
+
+  private void createOrigins() throws Exception {
     for (var id : new String[] {"source", "target"}) {
       fixture.createFileOrigin(id);
       Files.createDirectories(fixture.root(id).resolve("films"));
@@ -265,6 +272,88 @@ class FileSyncSafetyTest {
       assertFilesEqual();
       assertThat(target.readAttributes(NAME).portable()).isEqualTo(attributes);
     }
+  }
+
+  /// Gives the target a second name and two damaged places, and expects it to be repaired.
+  private Path rotLinkedTarget() throws Exception {
+    var bytes = FileSyncTest.random(1, BYTES);
+    Files.write(path("source"), bytes);
+    bytes[10] ^= 1;
+    bytes[BYTES - 1] ^= 1;
+    Files.setLastModifiedTime(Files.write(path("target"), bytes), LONG_AGO);
+    var link = Files.createLink(directory.resolve("link"), path("target"));
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, true);
+    return link;
+  }
+
+  @Test
+  void repairKeepsHardLinksWithTheirAttributesAndTime() throws Exception {
+    start();
+    var link = rotLinkedTarget();
+    Files.setAttribute(link, "user:rating", new byte[] {5});
+    Files.setAttribute(link, "unix:mode", 04750);
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, true);
+    try (var driver = new LocalDriver(fixture.root("target"))) {
+      var attributes = driver.readAttributes(NAME);
+
+      syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
+
+      assertFilesEqual();
+      assertThat(Files.isSameFile(link, path("target"))).isTrue();
+      assertThat(driver.readAttributes(NAME)).isEqualTo(attributes);
+      assertThat(Files.getLastModifiedTime(link)).isEqualTo(LONG_AGO);
+      assertThat(fixture.root("target").resolve(".kintsugi-repairs")).isEmptyDirectory();
+    }
+  }
+
+  @Test
+  void newVersionDoesNotChangeOtherHardLinks() throws Exception {
+    start();
+    var link = rotLinkedTarget();
+    var old = Files.readAllBytes(link);
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+
+    syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
+
+    assertFilesEqual();
+    assertThat(link).hasBinaryContent(old);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void crashDuringRepairOfHardLinkDoesNotLookLikeAnEdit(boolean editedLater) throws Exception {
+    var deployment =
+        fixture.start(root ->
+            new ForwardingDriver(new LocalDriver(root)) {
+              @Override
+              public void overwrite(String name, Entry expected, long position, ByteBuffer bytes) {
+                // Ends after the write, with neither the time restored nor any cleanup.
+                try (var file = FileChannel.open(root.resolve(name), StandardOpenOption.WRITE)) {
+                  file.write(bytes, position);
+                } catch (IOException e) {
+                  throw new UncheckedIOException(e);
+                }
+                throw KintsugiException.of(FailureCode.CANCELLED, "crashed");
+              }
+            });
+    createOrigins();
+    var link = rotLinkedTarget();
+    assertThatThrownBy(() -> syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY))
+        .hasMessageContaining("crashed");
+    fixture.stop(deployment);
+    assertThat(Files.getLastModifiedTime(link)).isNotEqualTo(LONG_AGO);
+    var editTime = FileTime.fromMillis(System.currentTimeMillis() + 600_000);
+    if (editedLater) {
+      Files.setLastModifiedTime(link, editTime);
+    }
+
+    fixture.start();
+
+    assertThat(Files.getLastModifiedTime(link)).isEqualTo(editedLater ? editTime : LONG_AGO);
+    assertThat(fixture.root("target").resolve(".kintsugi-repairs")).isEmptyDirectory();
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, true);
+    syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
+    assertThat(Files.mismatch(path("source"), link)).isEqualTo(-1);
   }
 
   @Test

@@ -3,7 +3,9 @@ package io.kintsugi.origin;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
+import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +26,22 @@ public abstract class ForwardingDriver implements StorageDriver {
   @Override
   public boolean matchesLegacyIdentity(String key) throws DriverException {
     return delegate.matchesLegacyIdentity(key);
+  }
+
+  @Override
+  public boolean canOverwriteLinked(String name) throws DriverException {
+    return delegate.canOverwriteLinked(name);
+  }
+
+  @Override
+  public void overwrite(String name, Entry expected, long position, ByteBuffer bytes)
+      throws DriverException {
+    delegate.overwrite(name, expected, position, bytes);
+  }
+
+  @Override
+  public void restoreModifiedTime(String name, Instant modified) throws DriverException {
+    delegate.restoreModifiedTime(name, modified);
   }
 
   @Override

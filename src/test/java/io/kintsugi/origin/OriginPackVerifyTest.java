@@ -299,7 +299,7 @@ class OriginPackVerifyTest {
     driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
     var result = verifyPack(DEEP);
     assertThat(result.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
-    assertThat(result.findings().getFirst().status()).isEqualTo(UNREACHABLE);
+    assertThat(result.findings().getFirst().status()).isEqualTo(CORRUPT);
     driver.badSectorOffset = -1;
     fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
   }

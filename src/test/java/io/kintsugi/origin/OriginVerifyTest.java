@@ -193,13 +193,13 @@ class OriginVerifyTest {
     assertThat(fixture.damages).isEmpty();
     for (int attempt = 0; attempt < 2; attempt++) {
       var finding = verify(DEEP);
-      assertThat(finding.status()).isEqualTo(UNREACHABLE);
-      assertThat(finding.detail()).contains("suspected bad sector");
+      assertThat(finding.status()).isEqualTo(CORRUPT);
+      assertThat(finding.detail()).contains("unreadable", "Input/output error");
     }
     await().untilAsserted(() -> assertThat(fixture.damages).hasSize(2));
     var result = fixture.damages.getFirst();
     assertThat(result.attemptId()).isEqualTo(SHARDS.name(0).attemptId().toString());
-    assertThat(result.evidence()).isEqualTo(UNREACHABLE);
+    assertThat(result.evidence()).isEqualTo(CORRUPT);
     assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
   }
 

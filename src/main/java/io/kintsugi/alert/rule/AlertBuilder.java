@@ -1,11 +1,13 @@
 package io.kintsugi.alert.rule;
 
+import io.kintsugi.contract.MetricsContract.SeriesValue;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.CreateAlert;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +58,11 @@ public final class AlertBuilder {
   /// Starts a pending alert for a series that breaches a rule.
   public static AlertBuilder pending(
       String id, AlertRule rule, Map<String, String> labels, double value, Instant now) {
+    return pending(id, rule, new SeriesValue(labels, value, false), now);
+  }
+
+  static AlertBuilder pending(String id, AlertRule rule, SeriesValue series, Instant now) {
+    var labels = series.labels();
     var type = RESOURCE_LABELS.stream().filter(labels::containsKey).findFirst().orElse(null);
     var fields =
         new CreateAlert(
@@ -66,7 +73,7 @@ public final class AlertBuilder {
             type,
             type == null ? null : labels.get(type),
             labels);
-    return pending(id, rule.name(), fields, now).breach(rule, value);
+    return pending(id, rule.name(), fields, now).breach(rule, series);
   }
 
   /// Starts a firing alert that has no rule.
@@ -102,11 +109,15 @@ public final class AlertBuilder {
             /* resolvedBy= */ null));
   }
 
-  AlertBuilder breach(AlertRule rule, double newValue) {
-    title = AlertTemplate.render(rule.title(), original.labels(), newValue);
-    message = AlertTemplate.render(rule.message(), original.labels(), newValue);
-    action = AlertTemplate.render(rule.action(), original.labels(), newValue);
-    value = newValue;
+  AlertBuilder breach(AlertRule rule, SeriesValue series) {
+    var fields = new HashMap<>(original.labels());
+    if (series.reason() != null) {
+      fields.put("reason", series.reason());
+    }
+    title = AlertTemplate.render(rule.title(), fields, series.value());
+    message = AlertTemplate.render(rule.message(), fields, series.value());
+    action = AlertTemplate.render(rule.action(), fields, series.value());
+    value = series.value();
     noData = false;
     clearSince = null;
     return this;

@@ -97,8 +97,7 @@ public final class RuleEngine {
       if (!known.isEmpty() && known.contains(identity(series.labels()))) {
         seriesOfActive.put(identity(series.labels()), series);
       } else if (isBreaching(rule, series) && hasRoom(rule, active.size() + next.size())) {
-        next.add(
-            AlertBuilder.pending(ids.get(), rule, series.labels(), series.value(), now).build());
+        next.add(AlertBuilder.pending(ids.get(), rule, series, now).build());
         activeCount++;
       }
     }
@@ -132,7 +131,7 @@ public final class RuleEngine {
     double margin = alert.state() == AlertState.FIRING ? rule.hysteresis() : 0;
     return switch (judge(rule, series, margin)) {
       case UNKNOWN -> withoutData(rule, alert);
-      case BREACH -> Optional.of(new AlertBuilder(alert).breach(rule, series.value()).build());
+      case BREACH -> Optional.of(new AlertBuilder(alert).breach(rule, series).build());
       case CLEAR -> {
         var since = requireNonNullElse(alert.clearSince(), now);
         var cleared = new AlertBuilder(alert).clear(series.value(), since).build();

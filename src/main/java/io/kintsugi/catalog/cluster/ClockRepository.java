@@ -30,6 +30,7 @@ final class ClockRepository {
   private static final Logger LOG = LoggerFactory.getLogger(ClockRepository.class);
   private static final Duration SETTLING_TIME = Duration.ofHours(1);
   private static final Duration MAX_NODE_LEAD = Duration.ofHours(1);
+  private static final Duration MAX_SKEW = Duration.ofMinutes(1);
   private static final int BATCH_SIZE = 20_000;
 
   /// The gap is long, so that a machine that runs only once a month still expires data.
@@ -156,12 +157,17 @@ final class ClockRepository {
   }
 
   Future<ClockVerdict> check(CheckClock request) {
-    return db.query("SELECT now(), greatest(now(), " + DOUBTFUL_UNTIL + ") FROM clock_mark")
+    return db.query(
+            "SELECT now(), greatest(now(), "
+                + DOUBTFUL_UNTIL
+                + "), latest > now() + interval '1 minute' FROM clock_mark")
         .map(rows -> {
           var row = rows.iterator().next();
-          return new ClockVerdict(
-              findDoubt(
-                  row.getOffsetDateTime(0).toInstant(), row.getOffsetDateTime(1).toInstant()));
+          var databaseTime = row.getOffsetDateTime(0).toInstant();
+          var doubt = findDoubt(databaseTime, row.getOffsetDateTime(1).toInstant());
+          var skew = Duration.between(databaseTime, env.clock().instant()).abs();
+          boolean wentBack = row.getBoolean(2);
+          return new ClockVerdict(doubt, doubt != null || wentBack || skew.compareTo(MAX_SKEW) > 0);
         });
   }
 

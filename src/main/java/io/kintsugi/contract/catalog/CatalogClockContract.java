@@ -22,7 +22,12 @@ public final class CatalogClockContract {
   /// Whether data may be deleted because of its age.
   ///
   /// @param doubt why the clock may be ahead, or null if it is trusted
-  public record ClockVerdict(@Nullable String doubt) {}
+  /// @param suspect whether the clock has jumped in either direction, or differs from the node's
+  public record ClockVerdict(@Nullable String doubt, @Nullable Boolean suspect) {
+    public ClockVerdict(@Nullable String doubt) {
+      this(doubt, doubt != null);
+    }
+  }
 
   private CatalogClockContract() {}
 }

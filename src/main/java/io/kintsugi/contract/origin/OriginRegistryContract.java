@@ -214,9 +214,26 @@ public final class OriginRegistryContract {
       List<String> credentials,
       IoCounters ioCounters,
       SpaceUsage usage,
-      @Nullable DrainView drain) {
+      @Nullable DrainView drain,
+      @Nullable String warning) {
     public OriginView {
       credentials = List.copyOf(credentials);
+    }
+
+    public OriginView(
+        OriginDefinition definition,
+        OriginState state,
+        String source,
+        List<String> credentials,
+        IoCounters ioCounters,
+        SpaceUsage usage,
+        @Nullable DrainView drain) {
+      this(definition, state, source, credentials, ioCounters, usage, drain, null);
+    }
+
+    /// Adds advice for whoever has just added the origin.
+    public OriginView withWarning(String text) {
+      return new OriginView(definition, state, source, credentials, ioCounters, usage, drain, text);
     }
   }
 

@@ -8,6 +8,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.common.MountCheck;
 import io.kintsugi.common.RealPaths;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DirectoryWalker;
@@ -30,7 +31,9 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.NotLinkException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -118,6 +121,11 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public boolean matchesLegacyIdentity(String key) throws DriverException {
     return callOnAnyRoot(handle -> identityOf(handle).deviceKey().equals(key));
+  }
+
+  @Override
+  public @Nullable String findMissingMount() {
+    return Objects.toString(MountCheck.findMissingMount(root), null);
   }
 
   @Override
@@ -330,6 +338,23 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
       }
       throw e;
     }
+  }
+
+  @Override
+  public boolean canOverwriteLinked(String name) throws DriverException {
+    return call(name, root -> LinkedFileWriter.canOverwrite(root, name));
+  }
+
+  @Override
+  public void overwrite(String name, Entry expected, long position, ByteBuffer bytes)
+      throws DriverException {
+    run(name, root -> LinkedFileWriter.overwrite(root, name, expected, position, bytes));
+  }
+
+  @Override
+  public void restoreModifiedTime(String name, Instant modified) throws DriverException {
+    callOnFile(name, file -> Files.setLastModifiedTime(file.path(), FileTime.from(modified)));
+    flushFile(name);
   }
 
   /// Local file systems use the kernel's coarse clock, which advances once per tick.

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.common.HousekeepingNames;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
@@ -89,17 +90,19 @@ public final class FileLister {
                         ? listRecursive(request)
                         : origin.runChecked(() -> listChildren(request)))
                     .recover(cause ->
-                        isProtectedLostAndFound(DriverErrorMapper.driverError(cause))
+                        isProtectedHousekeeping(DriverErrorMapper.driverError(cause))
                             ? Future.succeededFuture(new FilePage(List.of(), null))
                             : origin.confirmFailure(
                                 IoOperationType.LIST, cause, request.requiredDirectory())))
         .recover(FileLister::emptyIfNotFound);
   }
 
-  /// Only root may read this directory of an ext4 disk. It counts as empty, because no listing of
-  /// such a disk could be complete otherwise.
-  private static boolean isProtectedLostAndFound(@Nullable DriverError error) {
-    return error instanceof DriverError.AccessDenied(var name) && name.equals(LOST_AND_FOUND);
+  /// Only the system may read a directory such as `lost+found` or `System Volume Information`. It
+  /// counts as empty, because no listing of such a disk could be complete otherwise.
+  private static boolean isProtectedHousekeeping(@Nullable DriverError error) {
+    return error instanceof DriverError.AccessDenied(var name)
+        && HousekeepingNames.matches(name)
+        && !name.contains("/");
   }
 
   private static Future<FilePage> emptyIfNotFound(Throwable cause) {
@@ -227,7 +230,7 @@ public final class FileLister {
         boolean willRevisit = restarted != null && Utf8Order.compare(failed.path(), next) > 0;
         if (!willRevisit
             && !UserFilePaths.isReserved(failed.path())
-            && !isProtectedLostAndFound(failed.error())) {
+            && !isProtectedHousekeeping(failed.error())) {
           unreadable.add(
               new UnreadablePath(failed.path().substring(prefixLength), failed.error().describe()));
           ioError = failed.error() instanceof DriverError.Io ? failed : ioError;

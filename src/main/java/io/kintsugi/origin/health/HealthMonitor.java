@@ -97,6 +97,11 @@ public final class HealthMonitor {
     return healthy && previous != HealthStatus.HEALTHY;
   }
 
+  /// Starts over without failures, ejections or a cooldown.
+  void reset() {
+    health = HealthState.UNKNOWN;
+  }
+
   /// Schedules an early probe after an inconclusive one.
   void probeSoon() {
     scheduleNextProbe(false);

@@ -23,17 +23,20 @@ public final class OriginHealthTracker {
   /// Changes of latency and free space are coalesced for this long.
   private static final Duration PUBLISH_DELAY = Duration.ofSeconds(1);
 
+  private static final Duration BAD_SECTOR_MEMORY = Duration.ofDays(1);
+
   private final RuntimeEnvironment env;
   private final OriginConfig.LiveConfig liveConfig;
   private final OriginIoExecutor ioExecutor;
   private final CircuitBreakerGroup breakers;
   private final OriginCapabilities capabilities;
   private final HealthMonitor monitor;
-  private final LatencyWindow latency = new LatencyWindow();
+  private LatencyWindow latency = new LatencyWindow();
   private final ReadStallDetector readStall = new ReadStallDetector();
   private final WriteStallDetector writeStall;
   private final Runnable listener;
   private DeviceHealth deviceHealth = DeviceHealth.UNKNOWN;
+  private @Nullable Long badSectorNanos;
   private boolean publishScheduled;
   private Instant lastCheck = Instant.EPOCH;
 
@@ -129,6 +132,22 @@ public final class OriginHealthTracker {
     if (changed) {
       publishLater();
     }
+  }
+
+  /// Flags the disk as failing for a day, because SMART data is often not available.
+  public void recordBadSector() {
+    badSectorNanos = env.nanos();
+    publishState();
+  }
+
+  /// Forgets what was measured on the storage that has just been replaced. The next successful
+  /// probe then ends the outage, whatever the cooldown was.
+  public void forgetHistory() {
+    monitor.reset();
+    latency = new LatencyWindow();
+    readStall.onReadSucceeded();
+    deviceHealth = DeviceHealth.UNKNOWN;
+    badSectorNanos = null;
   }
 
   /// Records what a probe found. It limits the health that is published next.
@@ -236,7 +255,8 @@ public final class OriginHealthTracker {
     if (writeStall.isStalled()) {
       flags.add(OriginState.STALLED);
     }
-    if (!deviceHealth.problems().isEmpty()) {
+    if (!deviceHealth.problems().isEmpty()
+        || (badSectorNanos != null && env.nanos() - badSectorNanos < BAD_SECTOR_MEMORY.toNanos())) {
       flags.add(OriginState.DEVICE_FAILING);
     }
     return new OriginState(

@@ -4,6 +4,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.UntrustedText;
 import io.kintsugi.format.OriginMarker;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,28 @@ public final class OriginMarkerPolicy {
   public sealed interface Observation {
     record RootMissing() implements Observation {}
 
-    record MarkerMissing(RootContent content) implements Observation {}
+    /// The root has no marker.
+    ///
+    /// @param example one of the unrecognized names in it
+    record MarkerMissing(RootContent content, @Nullable String example) implements Observation {
+      public MarkerMissing(RootContent content) {
+        this(content, null);
+      }
+
+      /// Returns a remark that names what was found, or an empty string.
+      public String describeExample() {
+        return example == null ? "" : " (found \"" + UntrustedText.sanitize(example) + "\")";
+      }
+    }
+
+    /// The root has no marker, and lies on a mount point whose file system is not mounted.
+    record NotMounted(String mountPoint) implements Observation {
+      public String reason() {
+        return "no disk is mounted at "
+            + mountPoint
+            + ", although /etc/fstab or a mount unit lists one";
+      }
+    }
 
     /// A partial write of the expected marker.
     record MarkerTorn() implements Observation {}
@@ -100,14 +122,17 @@ public final class OriginMarkerPolicy {
               : new Step.Finish(
                   MarkerState.UNREADABLE,
                   "the root directory does not exist; check that it is mounted");
-      case Observation.MarkerMissing(var content) -> stepWithoutMarker(facts, row, content);
+      case Observation.NotMounted notMounted ->
+          new Step.Finish(MarkerState.UNREADABLE, notMounted.reason());
+      case Observation.MarkerMissing missing -> stepWithoutMarker(facts, row, missing);
       case Observation.MarkerTorn() -> new Step.RewriteMarker();
       case Observation.MarkerFound(var marker) -> stepWithMarker(facts, row, marker);
     };
   }
 
   private static Step stepWithoutMarker(
-      CatalogFacts facts, @Nullable OriginRow row, RootContent content) {
+      CatalogFacts facts, @Nullable OriginRow row, Observation.MarkerMissing missing) {
+    var content = missing.content();
     if (row != null && row.state() == OriginLifecycle.READY) {
       return new Step.Finish(
           MarkerState.BLANK,
@@ -121,7 +146,9 @@ public final class OriginMarkerPolicy {
               : "the root directory is not empty and has no marker";
       return foreign(
           content == RootContent.UNRECOGNIZED
-              ? reason + "; to serve existing files in a tree, use role=files"
+              ? reason
+                  + missing.describeExample()
+                  + "; to serve existing files in a tree, use role=files"
               : reason);
     }
     return row == null ? new Step.SaveNew(null) : new Step.WriteMarker();
@@ -165,11 +192,12 @@ public final class OriginMarkerPolicy {
       return new Step.Reject("the catalog is fenced", "Recover the catalog first.");
     }
     var row = facts.row();
-    if (observation instanceof Observation.MarkerMissing(var content)) {
+    if (observation instanceof Observation.MarkerMissing missing) {
+      var content = missing.content();
       if (content == RootContent.UNRECOGNIZED
           || (content == RootContent.DATA_DIRECTORIES_ONLY && row == null)) {
         return new Step.Reject(
-            "the root directory is not empty",
+            "the root directory is not empty" + missing.describeExample(),
             "Provide an empty directory, then replace the origin.");
       }
       if (row == null || row.state() == OriginLifecycle.REMOVED) {

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.marker;
 
+import io.kintsugi.common.HousekeepingNames;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -8,6 +9,7 @@ import io.kintsugi.format.PackName;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.marker.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.marker.OriginMarkerPolicy.RootContent;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -32,9 +34,6 @@ public record ShardOriginProbeResult(
   /// Written and removed before an origin is added. A crash can leave it behind.
   public static final String WRITE_TEST_FILE = "kintsugi-write-test";
 
-  /// A root that contains only these names is empty.
-  private static final Set<String> IGNORED_NAMES = Set.of("lost+found", WRITE_TEST_FILE);
-
   public static ShardOriginProbeResult failed(String reason) {
     return withoutRoot(new Observation.Failed(reason, false));
   }
@@ -50,6 +49,16 @@ public record ShardOriginProbeResult(
 
   /// Probes the origin. Blocks.
   public static ShardOriginProbeResult probe(
+      StorageDriver driver, Function<byte[], Observation> markerDecoder) {
+    var result = probeRoot(driver, markerDecoder);
+    boolean unmarked =
+        result.observation instanceof Observation.RootMissing
+            || result.observation instanceof Observation.MarkerMissing;
+    var missingMount = unmarked ? driver.findMissingMount() : null;
+    return missingMount == null ? result : withoutRoot(new Observation.NotMounted(missingMount));
+  }
+
+  private static ShardOriginProbeResult probeRoot(
       StorageDriver driver, Function<byte[], Observation> markerDecoder) {
     try {
       var identity = driver.identity();
@@ -78,20 +87,25 @@ public record ShardOriginProbeResult(
           driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1));
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.NotFound) {
-        return new Observation.MarkerMissing(classifyContent(driver.list("")));
+        return classifyContent(driver.list(""));
       }
       throw e;
     }
   }
 
-  private static RootContent classifyContent(List<String> names) {
-    var relevant = names.stream().filter(name -> !IGNORED_NAMES.contains(name)).toList();
+  private static Observation classifyContent(List<String> names) {
+    var relevant =
+        names.stream()
+            .filter(name -> !name.equals(WRITE_TEST_FILE) && !HousekeepingNames.matches(name))
+            .toList();
     if (relevant.isEmpty()) {
-      return RootContent.EMPTY;
+      return new Observation.MarkerMissing(RootContent.EMPTY);
     }
-    return DATA_DIRECTORIES.containsAll(relevant)
-        ? RootContent.DATA_DIRECTORIES_ONLY
-        : RootContent.UNRECOGNIZED;
+    return relevant.stream()
+        .filter(name -> !DATA_DIRECTORIES.contains(name))
+        .min(Comparator.naturalOrder())
+        .map(name -> new Observation.MarkerMissing(RootContent.UNRECOGNIZED, name))
+        .orElse(new Observation.MarkerMissing(RootContent.DATA_DIRECTORIES_ONLY));
   }
 
   private static boolean exists(StorageDriver driver, String directory) throws DriverException {

@@ -68,8 +68,16 @@ public final class PackBatchReader {
       return EMPTY;
     }
     var bytes = new byte[(int) location.sizeBytes()];
-    int read = pack.read(ByteBuffer.wrap(bytes), location.offset());
-    return read == bytes.length ? InlineBytes.of(bytes) : EMPTY;
+    try {
+      int read = pack.read(ByteBuffer.wrap(bytes), location.offset());
+      return read == bytes.length ? InlineBytes.of(bytes) : EMPTY;
+    } catch (DriverException e) {
+      // The record is then repaired on its own, which tells a bad sector from a failing disk.
+      if (e.error() instanceof DriverError.Io) {
+        return EMPTY;
+      }
+      throw e;
+    }
   }
 
   private StorageDriver.@Nullable ReadHandle openPack(String name) throws DriverException {

@@ -30,6 +30,7 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
+import io.kintsugi.origin.shard.BadSectorDetector;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.kintsugi.origin.verify.PackVerifier;
 import io.kintsugi.origin.verify.ShardFindingMapper;
@@ -152,12 +153,14 @@ public final class PackRecordCopier {
     return origin
         .run(() -> readRecord(pack, copy.location))
         .onSuccess(bytes -> copy.bytes = bytes)
-        .recover(cause -> {
-          copy.readFailure = origin.recordFailure(IoOperationType.READ, cause);
-          return DriverErrorMapper.driverError(cause) == null
-              ? Future.failedFuture(copy.readFailure)
-              : Future.succeededFuture();
-        });
+        .recover(cause ->
+            BadSectorDetector.recordReadFailure(origin, copy.name, cause)
+                .compose(failure -> {
+                  copy.readFailure = failure;
+                  return DriverErrorMapper.driverError(cause) == null
+                      ? Future.failedFuture(failure)
+                      : Future.succeededFuture();
+                }));
   }
 
   private static byte[] readRecord(StorageDriver.ReadHandle pack, PackLocation location)

@@ -62,6 +62,12 @@ public final class PackStore {
     });
   }
 
+  /// Closes the active pack and the cached handles as soon as they are not in use.
+  public void closeIdleFiles() {
+    writer.sealIfIdle();
+    handles.invalidateAll();
+  }
+
   public PackHandleCache handles() {
     return handles;
   }

@@ -90,6 +90,9 @@ final class PackWriter {
   private void onFlushEnded() {
     flushing = false;
     flush();
+    if (origin.isReleased()) {
+      sealIfIdle();
+    }
     if (closing && !flushing) {
       seal();
       closed.tryComplete();
@@ -302,6 +305,12 @@ final class PackWriter {
   void onBackendChanged() {
     generation++;
     sealAfterFlush();
+  }
+
+  void sealIfIdle() {
+    if (!flushing) {
+      seal();
+    }
   }
 
   /// Sends all further records to a new pack.

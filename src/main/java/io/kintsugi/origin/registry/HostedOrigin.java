@@ -14,6 +14,9 @@ public interface HostedOrigin extends Deployable {
   /// if the origin has not started.
   Future<@Nullable OriginState> updateDefinition(OriginDefinition definition);
 
+  /// A draining origin keeps no file open without need, so that its disk can be unmounted.
+  void setDraining(boolean draining);
+
   void setProbeInterval(Duration interval);
 
   /// Applies the probe timeout and health thresholds of the feature's configuration.

@@ -239,6 +239,13 @@ public final class OriginPreflightCheck {
           FailureCode.UNAVAILABLE,
           "Cannot check origin " + definition.id() + ": the catalog is fenced");
     }
+    if (probe.observation() instanceof Observation.NotMounted notMounted) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          notMounted.reason(),
+          "Mount the disk first, or remove the entry if it is obsolete.");
+    }
     boolean rootMissing = probe.observation() instanceof Observation.RootMissing;
     if (rootMissing && !canCreateRoot(definition.kind())) {
       throw rejection(
@@ -248,13 +255,15 @@ public final class OriginPreflightCheck {
           "Create or mount the directory first.");
     }
     if (row == null
-        && probe.observation() instanceof Observation.MarkerMissing(var content)
-        && content == RootContent.UNRECOGNIZED) {
+        && probe.observation() instanceof Observation.MarkerMissing missing
+        && missing.content() == RootContent.UNRECOGNIZED) {
       throw rejection(
           definition,
           FailureCode.CONFLICT,
           "the directory is not empty. To serve its files in a tree, add it with role=files",
-          "An origin that stores shards needs an empty directory.");
+          "An origin that stores shards needs an empty directory"
+              + missing.describeExample()
+              + ".");
     }
     var step = OriginMarkerPolicy.nextStep(facts, probe.observation());
     if (step instanceof Step.Finish(var markerState, var reason)

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.MountCheck;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
@@ -33,6 +34,7 @@ import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -167,6 +169,21 @@ public final class OriginRegistry {
     return entries.values().stream()
         .filter(entry -> entry.definition().kind().isShared() || entry.isHostedHere())
         .map(OriginRegistryEntry::definition);
+  }
+
+  /// Completes with a warning if the origin's disk seems not to be mounted, and otherwise with
+  /// none.
+  Future<Optional<String>> findMountWarning(String id) {
+    var dataDir = config.getString("dataDir");
+    var origins = reachableDefinitions().toList();
+    return dataDir == null
+        ? Future.succeededFuture(Optional.empty())
+        : vertx
+            .executeBlocking(
+                () ->
+                    Optional.ofNullable(MountCheck.findWarnings(origins, Path.of(dataDir)).get(id)),
+                false)
+            .map(Objects::requireNonNull);
   }
 
   /// Returns a blocking task that runs [OriginLocationGuard#admit].

@@ -174,6 +174,9 @@ final class OriginRegistryEntry {
   /// Draining excludes the origin from placement. Shards that were already placed can still be
   /// written.
   void setDraining(boolean value) {
+    if (host != null && value != draining) {
+      host.setDraining(value);
+    }
     draining = value;
   }
 
@@ -188,6 +191,7 @@ final class OriginRegistryEntry {
   void onDeployed(HostedOrigin newHost, String newDeploymentId) {
     host = newHost;
     deploymentId = newDeploymentId;
+    newHost.setDraining(draining);
     deployFailure = null;
   }
 

@@ -194,7 +194,9 @@ public final class RegistryRequestHandler {
                                       entry.onDeployFailed(KintsugiException.from(cause).text()));
                             })))
         .compose(_ -> awaitJournal(definition))
-        .compose(_ -> views.build(id));
+        .compose(_ -> registry.findMountWarning(id))
+        .compose(
+            warning -> views.build(id).map(view -> warning.map(view::withWarning).orElse(view)));
   }
 
   /// Waits until a rebuild would find a remote origin's address and credentials. It runs after the

@@ -2,6 +2,7 @@ package io.kintsugi.origin.runtime;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -70,10 +71,16 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
             breakers,
             capabilities,
             monitor,
-            () -> listener.accept(state()));
+            () -> {
+              onStateChanged();
+              listener.accept(state());
+            });
   }
 
   public abstract OriginState state();
+
+  /// Runs before a state that may have changed is published.
+  void onStateChanged() {}
 
   abstract Future<OriginState> runProbe();
 
@@ -94,6 +101,10 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
 
   public String id() {
     return liveConfig.id();
+  }
+
+  public OriginKind kind() {
+    return liveConfig.kind();
   }
 
   public RuntimeEnvironment env() {

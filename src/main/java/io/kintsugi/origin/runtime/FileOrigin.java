@@ -50,6 +50,7 @@ public final class FileOrigin extends AbstractOrigin {
   private boolean written;
   private final SyncedDirectoryCache directories;
   private final DirectoryPager pager;
+  private final OverwriteLog overwrites;
   private final ReadWriteLock directoryLock = new ReentrantReadWriteLock();
   private final KeyedSerialExecutor pathQueues = new KeyedSerialExecutor();
   private MarkerState rootState = MarkerState.UNREADABLE;
@@ -65,12 +66,17 @@ public final class FileOrigin extends AbstractOrigin {
       Consumer<OriginState> listener) {
     super(context, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
+    overwrites = new OverwriteLog(driver);
     pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
 
   public SyncedDirectoryCache directories() {
     return directories;
+  }
+
+  public OverwriteLog overwrites() {
+    return overwrites;
   }
 
   public DirectoryPager pager() {
@@ -129,6 +135,9 @@ public final class FileOrigin extends AbstractOrigin {
           if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _, _))) {
             throw unavailable("cannot be replaced: " + FileOriginProbeResult.reason(result, null));
           }
+          if (!identity.equals(registeredRoot)) {
+            healthTracker.forgetHistory();
+          }
           return saveRoot(identity).map(result);
         })
         .map(result -> {
@@ -148,14 +157,28 @@ public final class FileOrigin extends AbstractOrigin {
             });
   }
 
+  /// No file is served or changed before the repairs that a crash or error has interrupted are
+  /// dealt with.
+  private FileOriginProbeResult probeAndRecover(@Nullable String expectedRoot, boolean inService)
+      throws DriverException {
+    var result = FileOriginProbeResult.probe(driver, expectedRoot);
+    if (!inService
+        && (kind() == OriginKind.LOCAL || kind() == OriginKind.NFS)
+        && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {
+      overwrites.recover();
+    }
+    return result;
+  }
+
   private Future<FileOriginProbeResult> probe() {
+    boolean inService = rootState == MarkerState.OURS && !overwrites.needsRecovery();
     var expectedRoot = registeredRoot;
     return probeExecutor
         .<FileOriginProbeResult>run(
-            probeTimeout.get(), () -> FileOriginProbeResult.probe(driver, expectedRoot), _ -> {})
+            probeTimeout.get(), () -> probeAndRecover(expectedRoot, inService), _ -> {})
         .recover(cause ->
             Future.succeededFuture(
-                new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())));
+                new FileOriginProbeResult.Failed(DriverErrorMapper.toFailure(id(), cause).text())));
   }
 
   /// Registers the first root ever seen, and upgrades a legacy identity.

@@ -154,6 +154,13 @@ public final class JournalFileStore {
     });
   }
 
+  /// Closes the files that wait for their next record. An append to one of them then fails, and the
+  /// journal starts a new file.
+  public void closeIdleFiles() {
+    openFiles.values().forEach(openFile -> origin.closeAsync(openFile.file()));
+    openFiles.clear();
+  }
+
   /// Only change records may use the ballast, because deletes do not wait for snapshots.
   private IoTask<OpenFile> withBallast(JournalFileName name, IoTask<OpenFile> write) {
     return name.snapshot() ? write : () -> BallastFile.releaseIfFull(origin.driver(), write);
@@ -200,14 +207,15 @@ public final class JournalFileStore {
       origin.closeAsync(openFile.file());
       return Future.failedFuture(e);
     }
-    if (mode.last()) {
+    // A snapshot is sent in several appends, and ends by itself.
+    boolean closes = mode.last() || (origin.isReleased() && !parseName(request.name()).snapshot());
+    if (closes) {
       origin.closeAsync(openFile.file());
     } else {
       openFiles.put(request.name(), openFile);
     }
     origin.recordBytesWritten(request.bytes().sizeBytes());
-    return Future.succeededFuture(
-        new JournalAppended(openFile.sizeBytes(), mode.last() ? true : null));
+    return Future.succeededFuture(new JournalAppended(openFile.sizeBytes(), closes ? true : null));
   }
 
   private OpenFile appendToFile(String path, OpenFile existing, InlineBytes bytes, AppendMode mode)

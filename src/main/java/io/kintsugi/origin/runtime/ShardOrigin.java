@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -48,6 +49,9 @@ public final class ShardOrigin extends AbstractOrigin {
 
   private static final Duration INSPECTION_WAIT = Duration.ofSeconds(5);
 
+  /// An origin that recovers from a single error within this time keeps its files open.
+  private static final Duration RELEASE_DELAY = Duration.ofSeconds(1);
+
   private final KeyRing keys;
   private final OriginInitializer initializer;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
@@ -61,6 +65,13 @@ public final class ShardOrigin extends AbstractOrigin {
   private int syncEpoch;
 
   private Runnable backendChangeListener = () -> {};
+  private Runnable releaseListener = () -> {};
+  private RuntimeEnvironment.@Nullable Timer releaseTimer;
+  private boolean draining;
+
+  /// Whether the origin has been out of service long enough to have closed its files.
+  private boolean released;
+
   private Ownership ownership = Ownership.UNKNOWN;
 
   /// Unlike `ownership`, this includes inconclusive results.
@@ -96,6 +107,58 @@ public final class ShardOrigin extends AbstractOrigin {
   /// files.
   public void setBackendChangeListener(Runnable listener) {
     backendChangeListener = listener;
+  }
+
+  /// Sets the callback that closes all files that are only kept open for later use.
+  public void setReleaseListener(Runnable listener) {
+    releaseListener = listener;
+  }
+
+  /// Returns whether files must be closed after each use, so that the disk can be unmounted.
+  public boolean isReleased() {
+    return released;
+  }
+
+  public void setDraining(boolean value) {
+    draining = value;
+    onStateChanged();
+  }
+
+  private boolean isOutOfService() {
+    return draining || healthTracker.status() == HealthStatus.UNHEALTHY;
+  }
+
+  @Override
+  void onStateChanged() {
+    if (!isOutOfService()) {
+      cancelRelease();
+      if (released) {
+        released = false;
+        updateMarkerLock(false);
+      }
+    } else if (!released && releaseTimer == null) {
+      releaseTimer = env.after(RELEASE_DELAY, this::release);
+    }
+  }
+
+  private void release() {
+    releaseTimer = null;
+    released = true;
+    updateMarkerLock(false);
+    releaseListener.run();
+  }
+
+  private void cancelRelease() {
+    if (releaseTimer != null) {
+      releaseTimer.cancel();
+      releaseTimer = null;
+    }
+  }
+
+  @Override
+  public void close() {
+    cancelRelease();
+    super.close();
   }
 
   public KeyRing keys() {
@@ -219,6 +282,11 @@ public final class ShardOrigin extends AbstractOrigin {
       syncEpoch++;
       backendChangeListener.run();
     }
+    if (ownership.incarnation() != null
+        && result.incarnation() != null
+        && !result.incarnation().equals(ownership.incarnation())) {
+      healthTracker.forgetHistory();
+    }
     capabilities.update(ownership, result, liveConfig.reserveBytes());
     ownership = result;
     updateMarkerLock(backendChanged);
@@ -236,9 +304,9 @@ public final class ShardOrigin extends AbstractOrigin {
     }
   }
 
-  /// A disk that fails its probe is not locked, so that it can be unmounted.
+  /// A disk that fails its probe or is out of service is not locked, so that it can be unmounted.
   private void updateMarkerLock(boolean backendChanged) {
-    boolean wanted = ownership.failureReason() == null;
+    boolean wanted = ownership.failureReason() == null && !released;
     if (markerLock != null && (backendChanged || !wanted || markerLock.failed())) {
       markerLock.onSuccess(lock -> lock.ifPresent(this::closeAsync));
       markerLock = null;

@@ -144,6 +144,9 @@ public record ShardHandle(
             lateResult -> origin.closeAsync(lateResult.file()))
         .map(result -> {
           var handle = handles.addAndAcquire(packLocation.pack(), result.file(), generation);
+          if (origin.isReleased()) {
+            handles.invalidate(handle);
+          }
           return result.toHandle(() -> handles.release(handle));
         });
   }

@@ -112,11 +112,19 @@ public final class ShardReader extends RangeStreamer {
 
   private static Future<ShardOpened> onOpenFailed(
       ShardOrigin origin, ReadShard request, Throwable cause) {
-    var failure = origin.recordFailure(IoOperationType.READ, cause);
     var packLocation = request.packLocation();
-    return failure.is(FailureCode.NOT_FOUND)
-        ? confirmMissing(origin, packLocation == null ? request.name() : packLocation.pack())
-        : Future.failedFuture(failure);
+    return recordFailure(origin, request, cause)
+        .compose(failure ->
+            failure.is(FailureCode.NOT_FOUND)
+                ? confirmMissing(
+                    origin, packLocation == null ? request.name() : packLocation.pack())
+                : Future.failedFuture(failure));
+  }
+
+  private static Future<KintsugiException> recordFailure(
+      ShardOrigin origin, ReadShard request, Throwable cause) {
+    var name = StoragePaths.parse(request.name()).orElseThrow();
+    return BadSectorDetector.recordReadFailure(origin, name, cause);
   }
 
   private static Future<ShardOpened> confirmMissing(ShardOrigin origin, String name) {
@@ -183,7 +191,7 @@ public final class ShardReader extends RangeStreamer {
 
   @Override
   protected Future<KintsugiException> onReadFailed(Throwable cause) {
-    return Future.succeededFuture(origin.recordFailure(IoOperationType.READ, cause));
+    return recordFailure(origin, request, cause);
   }
 
   @Override

@@ -90,7 +90,7 @@ final class FileSyncAttempt {
             origin::closeAsync)
         .compose(file ->
             applyDelta(file, pieces, observer)
-                .compose(_ -> verifyAndPublish(file, pieces))
+                .compose(_ -> verifyAndPublish(file, pieces, observer))
                 .onComplete(_ -> origin.closeAsync(file)));
   }
 
@@ -117,7 +117,8 @@ final class FileSyncAttempt {
         });
   }
 
-  private Future<Void> verifyAndPublish(StorageDriver.AssembleHandle file, List<Piece> pieces) {
+  private Future<Void> verifyAndPublish(
+      StorageDriver.AssembleHandle file, List<Piece> pieces, SyncObserver observer) {
     return origin
         .run(() -> {
           file.flush();
@@ -127,7 +128,7 @@ final class FileSyncAttempt {
             awaitClockTick()
                 .compose(
                     _ -> staged.isEmpty() ? Future.succeededFuture() : verify(staged.get(), pieces))
-                .compose(_ -> publish(file))
+                .compose(_ -> publishOrRepairInPlace(file, observer))
                 .compose(
                     _ -> staged.isEmpty() ? verifyPublished(pieces) : Future.succeededFuture()))
         .compose(_ -> origin.run(() -> cacheIndex(file)))
@@ -161,6 +162,50 @@ final class FileSyncAttempt {
     return origin
         .runChecked(() -> FileStat.openRead(origin, request.path()), origin::closeAsync)
         .compose(reader -> verify(reader, pieces));
+  }
+
+  /// A rename would separate a repaired file from its other hard links, and leave them corrupt.
+  private Future<Void> publishOrRepairInPlace(
+      StorageDriver.AssembleHandle file, SyncObserver observer) {
+    var previous = base.fingerprint();
+    if (inheritance.purpose() != AttributeInheritance.Purpose.REPAIR
+        || previous == null
+        || previous.sizeBytes() != chunkIndex().sizeBytes()) {
+      return publish(file);
+    }
+    return origin
+        .runCheckedWrite(this::prepareInPlace, _ -> {})
+        .compose(linked ->
+            linked.isEmpty() ? publish(file) : repairInPlace(file, linked.get(), observer));
+  }
+
+  /// Returns the fingerprint of a file that is to be repaired in place. Blocks.
+  private Optional<FileFingerprint> prepareInPlace() throws DriverException {
+    requireBaseUnchanged();
+    if (!origin.driver().canOverwriteLinked(request.path())) {
+      return Optional.empty();
+    }
+    // The index describes the corrupt content, whose size and time stay.
+    ChunkIndexStore.delete(origin.driver(), request.path());
+    // Testing the permissions has changed the tag.
+    var current = FileStat.indexFingerprint(origin, request.path());
+    var previous = Objects.requireNonNull(base.fingerprint());
+    if (current.sizeBytes() != previous.sizeBytes()
+        || !current.modified().equals(previous.modified())) {
+      throw FileStat.fileChanged(origin, request.path());
+    }
+    return Optional.of(current);
+  }
+
+  private Future<Void> repairInPlace(
+      StorageDriver.AssembleHandle file, FileFingerprint fingerprint, SyncObserver observer) {
+    return origin
+        .run(() -> Objects.requireNonNull(file.openStaged()))
+        .compose(intact ->
+            new InPlaceRepair(
+                    origin, request.path(), request.epoch(), fingerprint, intact, observer)
+                .run()
+                .eventually(() -> origin.execute(intact::close)));
   }
 
   private Future<Void> publish(StorageDriver.AssembleHandle file) {

@@ -100,6 +100,11 @@ public final class PackVerifier {
                 origin.closeAsync(open.file());
               });
         })
+        // The pack's inode may be on a bad sector, which makes every record a suspect.
+        .recover(cause ->
+            DriverErrorMapper.driverError(cause) instanceof DriverError.Io
+                ? Future.succeededFuture(records)
+                : Future.failedFuture(cause))
         .compose(suspects ->
             VerifyLoop.run(suspects.size(), index -> verifyIndividually(suspects.get(index))));
   }

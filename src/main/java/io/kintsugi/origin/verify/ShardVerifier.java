@@ -20,6 +20,7 @@ import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.io.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.runtime.VerifyBufferPool;
+import io.kintsugi.origin.shard.BadSectorDetector;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -87,7 +88,10 @@ public final class ShardVerifier {
       LongFunction<Future<Void>> readPermits) {
     var finding =
         depth == VerifyDepth.QUICK
-            ? origin.runChecked(() -> verifySize(origin.driver(), name, packLocation))
+            ? BadSectorDetector.verifyWithRetry(
+                origin,
+                name,
+                () -> origin.runChecked(() -> verifySize(origin.driver(), name, packLocation)))
             : BadSectorDetector.verifyWithRetry(
                 origin,
                 name,

@@ -1,6 +1,7 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.common.health.ComponentHealth;
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.GetSnapshot;
@@ -13,7 +14,6 @@ import io.kintsugi.rest.analytics.UserMetricExposition;
 import io.kintsugi.rest.analytics.WorkerExposition;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
-import io.kintsugi.rest.support.ComponentHealth;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;

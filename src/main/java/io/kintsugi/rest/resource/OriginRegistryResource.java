@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.health.UnconfiguredOriginLookup;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -110,7 +111,11 @@ public final class OriginRegistryResource {
             new RestResponse.Data(
                 RestResponse.CREATED,
                 PoolJsonMapper.toJson(view)
-                    .put("warning", OriginTrustWarnings.forNewOrigin(view.definition())),
+                    .put(
+                        "warning",
+                        view.warning() != null
+                            ? view.warning()
+                            : OriginTrustWarnings.forNewOrigin(view.definition())),
                 Map.of()));
   }
 

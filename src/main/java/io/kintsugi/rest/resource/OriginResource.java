@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.health.UnconfiguredOriginLookup;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.LeaveSafeMode;
 import io.kintsugi.contract.GcContract.SafeModeState;

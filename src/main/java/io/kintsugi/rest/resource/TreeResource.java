@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.health.UnconfiguredOriginLookup;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.DeleteTree;

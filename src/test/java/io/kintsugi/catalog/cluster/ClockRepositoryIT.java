@@ -14,6 +14,7 @@ import io.kintsugi.core.SimulatedTime;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.PoolOptions;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -92,6 +93,16 @@ class ClockRepositoryIT {
     catalog.sql("UPDATE clock_lag SET mark = now()");
     correct();
     assertThat(catalog.sql("SELECT count(*) FROM clock_lag")).isZero();
+  }
+
+  @Test
+  void clockIsSuspectAfterAStepInEitherDirection() {
+    for (var mark : List.of("now()", AHEAD, "now() - interval '10 years'")) {
+      catalog.sql("UPDATE clock_mark SET latest = " + mark);
+      assertThat(catalog.call(CatalogClockContract.CHECK_CLOCK, new CheckClock()).suspect())
+          .as(mark)
+          .isEqualTo(!mark.equals("now()"));
+    }
   }
 
   @Test

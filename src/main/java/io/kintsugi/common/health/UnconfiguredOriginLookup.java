@@ -1,4 +1,4 @@
-package io.kintsugi.rest.resource;
+package io.kintsugi.common.health;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
@@ -10,13 +10,13 @@ import java.util.List;
 
 /// Looks up the origins that are in use but not in the configuration, for responses that must not
 /// depend on the catalog.
-final class UnconfiguredOriginLookup {
+public final class UnconfiguredOriginLookup {
   private static final long TIMEOUT_MILLIS = 2_000;
 
   private UnconfiguredOriginLookup() {}
 
   /// Returns none while the catalog is down, which its own health component reports.
-  static Future<List<UnconfiguredOrigin>> list(RuntimeEnvironment env) {
+  public static Future<List<UnconfiguredOrigin>> list(RuntimeEnvironment env) {
     return env.bus()
         .request(
             CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS,

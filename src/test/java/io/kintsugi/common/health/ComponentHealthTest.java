@@ -1,4 +1,4 @@
-package io.kintsugi.rest.support;
+package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.kintsugi.rest.support;
+package io.kintsugi.common.health;
 
 import io.kintsugi.contract.MemberContract.ServiceState;
 import io.kintsugi.contract.NodeSnapshot;
@@ -64,6 +64,11 @@ public record ComponentHealth(
   /// Returns whether the component was stopped by an operator and reports no error.
   public boolean isStopped() {
     return status == RunState.STOPPED && errorMessage == null;
+  }
+
+  /// Returns whether the component degrades the node. One that was stopped on purpose does not.
+  public boolean isImpaired() {
+    return condition != Condition.HEALTHY && !isStopped();
   }
 
   /// Appends a warning, if not null, and marks a healthy component as degraded.
