@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
@@ -27,16 +28,17 @@ final class BenchNode implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern USED = Pattern.compile("used ([0-9]+)K");
   private static final int STOP_SECONDS = 20;
+  private static final String SECRET_VARIABLE = "KINTSUGI_S3_SECRET_KEY";
 
   private final Process process;
   private final HttpClient client = HttpClient.newHttpClient();
   private final String http;
   private final BenchS3Client s3;
 
-  private BenchNode(Process process, String ready) {
+  private BenchNode(Process process, String ready, String secretKey) {
     this.process = process;
     http = valueAfter(ready, "http=");
-    s3 = new BenchS3Client(URI.create(valueAfter(ready, "s3=")), "kintsugi", "kintsugi-secret");
+    s3 = new BenchS3Client(URI.create(valueAfter(ready, "s3=")), "kintsugi", secretKey);
   }
 
   static BenchNode start(Path data, String... flags) throws IOException {
@@ -56,6 +58,22 @@ final class BenchNode implements AutoCloseable {
             List.of(
                 launcher, "dev", "--data", data.toString(), "--http-port", "0", "--s3-port", "0"));
     command.addAll(List.of(flags));
+    return launch(command, environment, data);
+  }
+
+  /// Runs `kintsugi serve` on the given disks. REST requests to it are not authenticated.
+  static BenchNode serve(Path data, List<String> disks) throws IOException {
+    var command = new ArrayList<>(List.of("bin/kintsugi", "serve", "--data", data.toString()));
+    command.addAll(List.of("--listen", "127.0.0.1", "--tls", "off"));
+    command.addAll(List.of("--http-port", "0", "--s3-port", "0", "--grpc-port", "0"));
+    command.addAll(disks);
+    var secret = UUID.randomUUID().toString();
+    return launch(
+        command, Map.of("KINTSUGI_S3_ACCESS_KEY", "kintsugi", SECRET_VARIABLE, secret), data);
+  }
+
+  private static BenchNode launch(List<String> command, Map<String, String> environment, Path data)
+      throws IOException {
     var builder =
         new ProcessBuilder(command)
             .redirectError(ProcessBuilder.Redirect.appendTo(data.resolve("node.log").toFile()));
@@ -65,7 +83,8 @@ final class BenchNode implements AutoCloseable {
     String line;
     while ((line = output.readLine()) != null) {
       if (line.startsWith("ready ")) {
-        return new BenchNode(process, line);
+        return new BenchNode(
+            process, line, environment.getOrDefault(SECRET_VARIABLE, "kintsugi-secret"));
       }
     }
     throw new IllegalStateException(

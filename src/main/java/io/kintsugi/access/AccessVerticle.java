@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.common.job.ClockGuard;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
@@ -143,6 +144,7 @@ public final class AccessVerticle extends VerticleBase {
                       TaskKind.CREDENTIAL_REFRESH,
                       () -> Future.join(resolver.copyInitialToken(), sessions.copyEnded()))
                   .every(REVOCATION_CHECK_INTERVAL)
+                  .whenIdle(IdlePacer.IDLE_INTERVAL)
                   .start();
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> refresh.runNow());
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());

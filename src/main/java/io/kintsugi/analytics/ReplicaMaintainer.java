@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.analytics.store.PartitionCommand;
 import io.kintsugi.common.job.ClockGuard;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
@@ -39,6 +40,10 @@ import org.slf4j.LoggerFactory;
 final class ReplicaMaintainer {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaMaintainer.class);
   private static final Duration REPORT_INTERVAL = Duration.ofSeconds(1);
+
+  /// Half the time after which a [WorkerDirectory] drops a worker.
+  private static final Duration IDLE_REPORT_INTERVAL = Duration.ofSeconds(3);
+
   private static final Duration FAILED_STEP_DELAY = Duration.ofSeconds(3);
 
   /// A replica that is catching up is not a member yet, and must not be deleted as a former one.
@@ -54,6 +59,7 @@ final class ReplicaMaintainer {
   private final BlockingPool pool;
   private final Supplier<WorkerCounters> counters;
   private final WorkerDirectory directory;
+  private final IdlePacer pacer;
   private final Set<String> excluded = new HashSet<>();
   private final Set<Integer> changing = new HashSet<>();
   private final Map<Integer, Long> joinedNanos = new HashMap<>();
@@ -74,6 +80,7 @@ final class ReplicaMaintainer {
     this.pool = pool;
     this.counters = counters;
     directory = new WorkerDirectory(env);
+    pacer = new IdlePacer(env);
   }
 
   void start() {
@@ -124,7 +131,7 @@ final class ReplicaMaintainer {
       return;
     }
     pool.run(storage::inspect)
-        .onComplete(_ -> env.after(REPORT_INTERVAL, this::tick))
+        .onComplete(_ -> pacer.after(REPORT_INTERVAL, IDLE_REPORT_INTERVAL, this::tick))
         .onSuccess(this::act);
   }
 

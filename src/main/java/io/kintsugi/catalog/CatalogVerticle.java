@@ -245,7 +245,9 @@ public final class CatalogVerticle extends VerticleBase {
             openPool("catalog-lease", connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
             env,
             new CatalogRollbackDetector());
-    var databases = new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb);
+    boolean embedded = config.getBoolean("embedded", false);
+    var databases =
+        new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb, embedded && !clustered);
     LOG.info("Catalog ready database={}", connectionConfig);
     var journalEnabled = config.getBoolean("journal", false);
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
@@ -254,7 +256,6 @@ public final class CatalogVerticle extends VerticleBase {
     if (config.getString("damage") != null) {
       fence.onDamage(config.getString("damage"));
     }
-    boolean embedded = config.getBoolean("embedded", false);
     var status = new DatabaseStatusCache(context, env, embedded ? null : connectionConfig);
     env.bus().handle(DatabaseContract.GET_STATUS, status::get);
     var integrity =

@@ -28,7 +28,19 @@ public final class MemberContract {
   public static final Topic<ServiceProblem> SERVICE_PROBLEM_CHANGED =
       new Topic<>("member.event.service-problem-changed.v1", ServiceProblem.class).local();
 
+  /// Published by work that should keep the node from becoming idle.
+  public static final Topic<ActivityReported> ACTIVITY_REPORTED =
+      new Topic<>("member.event.activity-reported.v1", ActivityReported.class).local();
+
+  /// Published when a single node becomes idle, and when it becomes active again.
+  public static final Topic<IdleState> IDLE_CHANGED =
+      new Topic<>("member.event.idle-changed.v1", IdleState.class).local();
+
   public record NodeStopping() {}
+
+  public record ActivityReported() {}
+
+  public record IdleState(boolean idle) {}
 
   /// The complete state so far, so that a late subscriber misses nothing. See [NodeInfo].
   public record DeploymentState(

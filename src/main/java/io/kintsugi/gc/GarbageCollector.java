@@ -62,6 +62,9 @@ final class GarbageCollector {
   /// Listing all packs and quarantined files only finds orphans, which are never urgent.
   private static final int PERIODS_PER_INVENTORY = 10;
 
+  /// Stretches the period of an idle node that has no garbage waiting.
+  private static final int IDLE_PERIODS = 10;
+
   private final LeaseTerm env;
   private final GcThrottle throttle;
   private final Duration period;
@@ -79,6 +82,8 @@ final class GarbageCollector {
   private long pressureEndNanos;
   private long nextInventoryNanos;
   private boolean inventoryDue;
+  private boolean activeSinceInventory = true;
+  private boolean garbageWaiting = true;
   private boolean safeModeCheckScheduled;
 
   private record FailureStreak(int count, String reason) {}
@@ -99,7 +104,11 @@ final class GarbageCollector {
   Future<Void> start(Duration initialDelay) {
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> scheduleSafeModeCheck());
     env.bus().subscribe(OriginContract.SPACE_EXHAUSTED, _ -> onSpaceExhausted());
-    job.firstAfter(initialDelay).pausing(this::nextPassDelay).stalledAfter(STALL_LIMIT).start();
+    job.firstAfter(initialDelay)
+        .pausing(this::nextPassDelay)
+        .whenIdle(this::idlePassDelay)
+        .stalledAfter(STALL_LIMIT)
+        .start();
     compaction.start();
     return safeMode
         .syncOrigins()
@@ -130,6 +139,12 @@ final class GarbageCollector {
 
   private Duration nextPassDelay() {
     return isUnderPressure() && PRESSURE_PERIOD.compareTo(period) < 0 ? PRESSURE_PERIOD : period;
+  }
+
+  private Duration idlePassDelay() {
+    return garbageWaiting || lastError != null || originFailure() != null
+        ? nextPassDelay()
+        : period.multipliedBy(IDLE_PERIODS);
   }
 
   private void scheduleSafeModeCheck() {
@@ -182,8 +197,11 @@ final class GarbageCollector {
 
   private Future<Void> collect(long epoch, @Nullable String confirmedOriginId, boolean manual) {
     compaction.onPassStarted(manual, isUnderPressure());
-    inventoryDue = manual || env.nanos() - nextInventoryNanos >= 0;
+    // An idle node creates no files, and listing them again could wake its disks.
+    activeSinceInventory |= !job.isNodeIdle();
+    inventoryDue = manual || (activeSinceInventory && env.nanos() - nextInventoryNanos >= 0);
     if (inventoryDue) {
+      activeSinceInventory = !job.isNodeIdle();
       nextInventoryNanos = env.nanos() + PERIODS_PER_INVENTORY * period.toNanos();
     }
     return retireSegments(epoch, MAX_RETIRE_PAGES)
@@ -219,6 +237,9 @@ final class GarbageCollector {
 
   private Future<Void> collectOrigins(
       PoolSnapshot snapshot, long epoch, @Nullable String confirmedOriginId) {
+    garbageWaiting =
+        snapshot.stats().deadSegments() > 0
+            || snapshot.stats().origins().stream().anyMatch(stats -> stats.garbageShards() > 0);
     var originIds = new HashSet<String>();
     snapshot.stats().origins().forEach(stats -> originIds.add(stats.originId()));
     List.of(states.keySet(), overOrphanLimit, failures.keySet())

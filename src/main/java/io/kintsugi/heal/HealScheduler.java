@@ -3,6 +3,7 @@ package io.kintsugi.heal;
 import io.kintsugi.common.ClientLoadMonitor;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.HealContract.HealEnded;
@@ -140,7 +141,7 @@ final class HealScheduler {
     env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::applyPolicies);
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, this::onDamageReported);
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
-    env.every(POLL_INTERVAL, this::wake);
+    new IdlePacer(env).every(POLL_INTERVAL, this::wake);
     env.every(Duration.ofMillis(LEASE_MILLIS / 3), this::renewClaims);
     openSession();
     loadPolicies();

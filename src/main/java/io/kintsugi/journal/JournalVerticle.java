@@ -1,5 +1,6 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.DatabaseContract;
@@ -38,6 +39,8 @@ import org.jspecify.annotations.Nullable;
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+  private static final Duration IDLE_POLL_INTERVAL = Duration.ofSeconds(10);
 
   /// Compressed bytes, which hold some 60,000 small objects.
   private static final long DEFAULT_SNAPSHOT_BYTES = 16L * 1024 * 1024;
@@ -135,7 +138,7 @@ public final class JournalVerticle extends VerticleBase {
     var bus = env.bus();
     bus.subscribe(CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
-    env.every(POLL_INTERVAL, coordinator::poll);
+    new IdlePacer(env).every(POLL_INTERVAL, IDLE_POLL_INTERVAL, coordinator::poll);
     coordinator.scheduleMaintenance(maintenanceInterval());
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.metrics;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.JobCollector;
 import io.kintsugi.contract.DatabaseContract;
 import io.kintsugi.contract.DatabaseContract.CommitMode;
@@ -90,6 +91,7 @@ final class ConditionCollector {
 
   private final RuntimeEnvironment env;
   private final MetricsCollector collector;
+  private final IdlePacer pacer;
   private final Duration pollInterval;
   private final JobGauges jobs;
   private final SettingsGauges settings;
@@ -122,6 +124,7 @@ final class ConditionCollector {
     this.env = env;
     this.collector = collector;
     this.pollInterval = pollInterval;
+    pacer = new IdlePacer(env);
     jobs = new JobGauges(pollInterval.multipliedBy(UNKNOWN_JOB_POLLS));
     settings = new SettingsGauges(env);
   }
@@ -159,7 +162,7 @@ final class ConditionCollector {
   }
 
   private void poll(Supplier<Future<?>> source) {
-    source.get().onComplete(_ -> env.after(pollInterval, () -> poll(source)));
+    source.get().onComplete(_ -> pacer.after(pollInterval, () -> poll(source)));
   }
 
   private void pollSettings() {

@@ -18,6 +18,8 @@ import java.util.UUID;
 final class HistoryRecorder {
   static final String INSTANCE_TAG = "instance";
   private static final int MAX_UNSENT_BATCHES = 5;
+  private static final int MAX_HELD_INTERVALS = 15;
+  private static final int MAX_HELD_SAMPLES = 10_000;
 
   private record SeriesKey(String name, Map<String, String> labels) {}
 
@@ -27,6 +29,12 @@ final class HistoryRecorder {
 
   /// The values of gauges and the increases of counters since the last flush.
   private final Map<SeriesKey, Double> current = new HashMap<>();
+
+  /// The samples of intervals that have ended but were not sent, and their sums by series.
+  private final List<Sample> held = new ArrayList<>();
+
+  private final Map<SeriesKey, Double> heldSums = new HashMap<>();
+  private int heldIntervals;
 
   HistoryRecorder(RuntimeEnvironment env) {
     this.env = env;
@@ -81,22 +89,44 @@ final class HistoryRecorder {
   double unflushedIncrease(MetricDefinition counter, double currentValue) {
     var key = new SeriesKey(counter.metricName(), counter.labels());
     return current.getOrDefault(key, 0.0)
+        + heldSums.getOrDefault(key, 0.0)
         + MetricsHistory.delta(counterTotals.getOrDefault(key, currentValue), currentValue);
   }
 
   /// Sends what was recorded, and again the latest batches that failed. Fails if any is not stored.
   Future<?> flush() {
+    endInterval();
+    return sendHeld();
+  }
+
+  /// Like [#flush], but collects several intervals in one batch, since each batch costs a dozen
+  /// flushes of the disk. The history keeps its resolution.
+  Future<?> flushLazily() {
+    endInterval();
+    return unsent.isEmpty() && heldIntervals < MAX_HELD_INTERVALS && held.size() < MAX_HELD_SAMPLES
+        ? Future.succeededFuture()
+        : sendHeld();
+  }
+
+  private void endInterval() {
     long now = env.clock().millis();
-    var samples = new ArrayList<Sample>();
     current.forEach((key, value) -> {
       var tags = new HashMap<>(key.labels());
       tags.put(INSTANCE_TAG, env.node());
-      samples.add(new Sample(AnalyticsContract.SYSTEM_PREFIX + key.name(), value, now, tags));
+      held.add(new Sample(AnalyticsContract.SYSTEM_PREFIX + key.name(), value, now, tags));
+      heldSums.merge(key, value, Double::sum);
     });
     current.clear();
-    if (!samples.isEmpty()) {
-      unsent.add(new Ingest(UUID.randomUUID().toString(), samples));
+    heldIntervals++;
+  }
+
+  private Future<?> sendHeld() {
+    if (!held.isEmpty()) {
+      unsent.add(new Ingest(UUID.randomUUID().toString(), List.copyOf(held)));
     }
+    held.clear();
+    heldSums.clear();
+    heldIntervals = 0;
     var batches = List.copyOf(unsent);
     unsent.clear();
     return Future.join(batches.stream().map(this::send).toList());

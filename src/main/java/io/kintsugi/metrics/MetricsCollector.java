@@ -1,5 +1,6 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.GcReport;
 import io.kintsugi.contract.GcContract.GetGcReport;
@@ -73,6 +74,7 @@ final class MetricsCollector {
               Severity.LOW, MetricDefinition.ISSUES_LOW));
 
   private final RuntimeEnvironment env;
+  private final IdlePacer pacer;
   private final Duration pollInterval;
   private final double[] values = new double[MetricDefinition.values().length];
   private final Map<String, OriginState> origins = new TreeMap<>();
@@ -97,6 +99,7 @@ final class MetricsCollector {
   MetricsCollector(RuntimeEnvironment env, Duration pollInterval) {
     this.env = env;
     this.pollInterval = pollInterval;
+    pacer = new IdlePacer(env);
     Arrays.fill(values, Double.NaN);
     set(MetricDefinition.SCANS_COMPLETED, 0);
     BY_SEVERITY.values().forEach(metric -> set(metric, 0));
@@ -126,7 +129,7 @@ final class MetricsCollector {
         .get()
         .onComplete(free -> {
           set(MetricDefinition.CATALOG_FREE_BYTES, free.succeeded() ? free.result() : Double.NaN);
-          env.after(pollInterval, () -> pollCatalogFreeSpace(freeBytesProbe));
+          pacer.after(pollInterval, () -> pollCatalogFreeSpace(freeBytesProbe));
         });
   }
 
@@ -154,12 +157,14 @@ final class MetricsCollector {
             });
           }
         })
-        .onComplete(result ->
-            env.after(
-                result.succeeded()
-                    ? nextDelay(pollInterval, env.nanos() - startNanos)
-                    : retryDelay(),
-                () -> poll(source, call, request, listener)));
+        .onComplete(result -> {
+          Runnable again = () -> poll(source, call, request, listener);
+          if (result.succeeded()) {
+            pacer.after(nextDelay(pollInterval, env.nanos() - startNanos), again);
+          } else {
+            env.after(retryDelay(), again);
+          }
+        });
   }
 
   private static Duration nextDelay(Duration minimum, long elapsedNanos) {

@@ -1,5 +1,6 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.ScrapeResult;
@@ -60,10 +61,13 @@ public final class MetricsVerticle extends VerticleBase {
     historyRecorder = recorder;
     var stored = new StoredHistory(env, recorder, historyInterval);
     var userMetrics = new UserMetrics(env);
+    var pacer = new IdlePacer(env);
     new PeriodicJob(
             env,
             TaskKind.METRICS_HISTORY,
-            () -> recorder.flush().onComplete(_ -> userMetrics.refreshNames()))
+            () ->
+                (pacer.isIdle() ? recorder.flushLazily() : recorder.flush())
+                    .onComplete(_ -> userMetrics.refreshNames()))
         .every(historyInterval)
         .start();
     env.every(
@@ -79,7 +83,7 @@ public final class MetricsVerticle extends VerticleBase {
     collector.start();
     conditions.start();
     series.register();
-    env.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
+    pacer.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
     var directory = config().getString("catalogDirectory");
     if (directory != null) {
       var path = Path.of(directory);

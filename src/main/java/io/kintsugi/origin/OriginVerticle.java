@@ -12,6 +12,7 @@ import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH
 
 import io.kintsugi.common.OriginRouter;
 import io.kintsugi.common.ReloadHandler;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
@@ -161,7 +162,8 @@ public final class OriginVerticle extends VerticleBase {
                     .onSuccess(_ -> credentialReloader.reopenOutdated())
                     .onSuccess(_ -> recorder.recordSoon());
               });
-          env.every(RELOAD_INTERVAL, () -> reload(env, directory, restorer, credentialReloader));
+          new IdlePacer(env)
+              .every(RELOAD_INTERVAL, () -> reload(env, directory, restorer, credentialReloader));
           env.bus()
               .subscribe(
                   CatalogJournalContract.FENCE_CHANGED,

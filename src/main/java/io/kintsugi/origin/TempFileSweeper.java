@@ -30,6 +30,9 @@ public final class TempFileSweeper {
   private static final Duration INITIAL_DELAY = Duration.ofMinutes(5);
   private static final Duration INTERVAL = Duration.ofDays(1);
 
+  /// An idle node waits for the next scan or client, so that the sweep wakes no disk.
+  private static final Duration IDLE_INTERVAL = Duration.ofDays(7);
+
   /// Exceeds the longest write plus any plausible clock skew.
   private static final Duration MIN_AGE = Duration.ofDays(2);
 
@@ -86,6 +89,7 @@ public final class TempFileSweeper {
     new PeriodicJob(origin.env(), TaskKind.TEMP_FILE_SWEEP, origin.id(), this::sweep)
         .firstAfter(INITIAL_DELAY)
         .every(INTERVAL)
+        .whenIdle(IDLE_INTERVAL)
         .withBackoff()
         .stalledAfter(TIMEOUT.multipliedBy(2))
         .start();

@@ -1,5 +1,6 @@
 package io.kintsugi.scan;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.Policies;
@@ -270,6 +271,9 @@ final class ScanCoordinator {
   private void tick() {
     if (closed) {
       return;
+    }
+    if (runningTasks() > 0) {
+      IdlePacer.reportActivity(env);
     }
     for (var run : List.copyOf(runs.values())) {
       run.save().onFailure(cause -> abandon(run, cause));

@@ -82,7 +82,8 @@ public final class PgPoolFactory {
             .setConnectionTimeoutUnit(TimeUnit.SECONDS)
             // Evict idle connections before the read timeout fires.
             .setIdleTimeout((int) readTimeout.toMillis() * 3 / 4)
-            .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
+            .setIdleTimeoutUnit(TimeUnit.MILLISECONDS)
+            .setPoolCleanerPeriod((int) readTimeout.toMillis() / 10);
     var builder = ClientBuilder.pool(new TimeLimitedPgDriver(LOGIN_TIMEOUT)).with(options);
     if (address.otherHosts().isEmpty()) {
       builder.connectingTo(() -> loadConnectOptions(name, address, settings));

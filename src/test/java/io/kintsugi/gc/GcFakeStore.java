@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /// Fakes the GC calls of two origins, `a` and `b`, next to an [InMemoryCatalog].
@@ -43,6 +44,8 @@ final class GcFakeStore {
 
   /// The received operations, such as `a remove <name>`.
   final List<String> log = catalog.log;
+
+  final AtomicInteger ballastChecks = new AtomicInteger();
 
   final GcFakePacks packs;
   private final MessageBus bus;
@@ -111,7 +114,13 @@ final class GcFakeStore {
         bus,
         OriginGcContract.LIST_QUARANTINE.at(id),
         _ -> new QuarantinePage(List.of("packs/0000000000000001-0"), null));
-    handle(bus, OriginGcContract.ENSURE_BALLAST.at(id), _ -> new EmptyResponse());
+    handle(
+        bus,
+        OriginGcContract.ENSURE_BALLAST.at(id),
+        _ -> {
+          ballastChecks.incrementAndGet();
+          return new EmptyResponse();
+        });
     registerFileOperation(OriginGcContract.REMOVE_PATHS, id, "remove");
     registerFileOperation(OriginGcContract.QUARANTINE_PATHS, id, "quarantine");
     registerFileOperation(OriginGcContract.RESTORE_PATHS, id, "restore");

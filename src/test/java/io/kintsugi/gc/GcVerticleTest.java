@@ -16,6 +16,7 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.JobContract;
 import io.kintsugi.contract.JobContract.GetJob;
+import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
 import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
@@ -38,6 +39,7 @@ import io.kintsugi.format.WriteId;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -146,6 +148,25 @@ class GcVerticleTest {
             "a confirmed 22, 2200 bytes");
     assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(state(report, 0)).isEqualTo("done");
+  }
+
+  private void awaitPasses(int count) {
+    int target = Collections.frequency(store.log, "retire") + count;
+    awaitCondition(() -> Collections.frequency(store.log, "retire") >= target);
+  }
+
+  @Test
+  void idleNodeLeavesItsOriginsAloneUntilItIsActiveAgain() {
+    var config = new JsonObject().put("periodMillis", 2);
+    vertx.deployVerticle(new GcVerticle(), new DeploymentOptions().setConfig(config)).await();
+    bus.publish(MemberContract.IDLE_CHANGED, new MemberContract.IdleState(true));
+    awaitPasses(15);
+    int inventories = store.ballastChecks.get();
+    awaitPasses(15);
+    assertThat(store.ballastChecks).hasValue(inventories);
+
+    bus.publish(MemberContract.IDLE_CHANGED, new MemberContract.IdleState(false));
+    awaitCondition(() -> store.ballastChecks.get() > inventories);
   }
 
   @Test

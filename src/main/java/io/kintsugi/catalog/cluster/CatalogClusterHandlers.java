@@ -18,7 +18,9 @@ public final class CatalogClusterHandlers {
 
   public static void register(
       CatalogDispatcher dispatcher, CatalogDatabases databases, long leaseMillis) {
-    var leases = new LeaseRepository(databases.leases(), dispatcher.env().bus(), leaseMillis);
+    var leases =
+        new LeaseRepository(
+            databases.leases(), dispatcher.env().bus(), leaseMillis, databases.owned());
     dispatcher.handle(CatalogLeaseContract.ACQUIRE_LEASE, IGNORE_FENCE, leases::acquire);
     dispatcher.handle(
         CatalogLeaseContract.ACQUIRE_PERMANENT_LEASE, IGNORE_FENCE, leases::acquirePermanently);
@@ -31,7 +33,10 @@ public final class CatalogClusterHandlers {
     dispatcher.handle(CatalogTlsContract.GET_TLS_IDENTITY, IGNORE_FENCE, tls::get);
     dispatcher.handle(CatalogTlsContract.SAVE_TLS_IDENTITY, JOURNAL_SYNC, tls::save);
     var nodes = new NodeRepository(databases.leases());
-    dispatcher.handle(CatalogNodeContract.RENEW_NODE, IGNORE_FENCE, nodes::renew);
+    dispatcher.handle(
+        CatalogNodeContract.RENEW_NODE,
+        IGNORE_FENCE,
+        request -> nodes.renew(request, databases.owned()));
     // Every readiness probe lists the nodes, which must not delay renewals.
     dispatcher.handle(
         CatalogNodeContract.LIST_NODE_ROWS,

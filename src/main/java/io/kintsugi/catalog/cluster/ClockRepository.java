@@ -38,14 +38,15 @@ final class ClockRepository {
       "CASE WHEN now() > latest + interval '60 days' THEN now() + interval '1 day'"
           + " ELSE doubtful_until END";
 
-  /// Segments reveal the times that a rebuild has restored.
+  /// Segments reveal the times that a rebuild has restored. An advance that a crash undoes is
+  /// repeated, and any later durable commit makes it durable too.
   private static final String ADVANCE =
       """
       UPDATE clock_mark SET doubtful_until = %s,
              latest = greatest(latest, now(), (SELECT max(created) FROM segment WHERE live))
-      RETURNING latest, latest > clock_timestamp() + interval '1 minute'
+      RETURNING latest, latest > clock_timestamp() + interval '1 minute', %s
       """
-          .formatted(DOUBTFUL_UNTIL);
+          .formatted(DOUBTFUL_UNTIL, Database.asyncCommitIf("true"));
 
   private static final String RESET =
       "UPDATE clock_mark SET latest = now(), doubtful_until = '-infinity'";

@@ -21,11 +21,18 @@ import java.util.Set;
 ///
 /// The epoch is part of a unique key. The key-share lock of [#requireEpoch] therefore delays a
 /// takeover, which changes the epoch, but not a renewal.
+///
+/// A node that owns its database has nobody to hand over to, and a restart frees its leases. Its
+/// renewals therefore do not wait for the disk, and last longer while it is idle. A change of the
+/// holder or the epoch is always durable.
 public final class LeaseRepository {
+  private static final long IDLE_LEASE_MILLIS = 120_000;
+
   /// An expired lease that nobody else has taken keeps its epoch.
   private static final String RENEW =
       "UPDATE lease SET lease_until = clock_timestamp() + $3 * interval '1 ms'"
-          + " WHERE name = $1 AND holder = $2 RETURNING epoch";
+          + " WHERE name = $1 AND holder = $2 RETURNING epoch, "
+          + Database.asyncCommitIf("$4");
 
   /// Skips a locked row, so that a slow transaction under one lease cannot delay other renewals.
   private static final String TAKE =
@@ -62,9 +69,11 @@ public final class LeaseRepository {
   private final Database db;
   private final MessageBus bus;
   private final long leaseMillis;
+  private final boolean ownsDatabase;
   private final Set<AcquireLease> attempts = new HashSet<>();
 
-  public LeaseRepository(Database db, MessageBus bus, long leaseMillis) {
+  public LeaseRepository(Database db, MessageBus bus, long leaseMillis, boolean ownsDatabase) {
+    this.ownsDatabase = ownsDatabase;
     this.bus = bus;
     this.db = db;
     this.leaseMillis = leaseMillis;
@@ -109,13 +118,15 @@ public final class LeaseRepository {
   }
 
   private Future<LeaseStatus> renewOrTake(AcquireLease request) {
-    return db.query(RENEW, request.name(), request.holder(), (double) leaseMillis)
+    boolean extended = ownsDatabase && Boolean.TRUE.equals(request.idle());
+    long millis = extended ? Math.max(leaseMillis, IDLE_LEASE_MILLIS) : leaseMillis;
+    return db.query(RENEW, request.name(), request.holder(), (double) millis, ownsDatabase)
         .compose(rows ->
             rows.size() == 0
                 ? take(request)
                 : Future.succeededFuture(
                     new LeaseStatus(
-                        true, rows.iterator().next().getLong(0), leaseMillis, request.holder())));
+                        true, rows.iterator().next().getLong(0), millis, request.holder())));
   }
 
   private Future<LeaseStatus> take(AcquireLease request) {

@@ -25,7 +25,8 @@ public final class NodeRepository {
   /// Also raises the generation, which a restored database may have lowered.
   private static final String RENEW =
       "UPDATE node SET last_seen = clock_timestamp(), generation = $2, running = $3"
-          + " WHERE name = $1 AND generation <= $2";
+          + " WHERE name = $1 AND generation <= $2 RETURNING "
+          + Database.asyncCommitIf("$3 AND $4");
 
   private static final String LIST =
       "SELECT name, address, version, started, last_seen, "
@@ -104,8 +105,11 @@ public final class NodeRepository {
     this.db = db;
   }
 
-  public Future<EmptyResponse> renew(RenewNode request) {
-    return db.query(RENEW, request.name(), request.generation(), request.running())
+  /// Records that the node is running, or has stopped.
+  ///
+  /// @param async whether the renewal of a running node may be lost in a crash of the database
+  public Future<EmptyResponse> renew(RenewNode request, boolean async) {
+    return db.query(RENEW, request.name(), request.generation(), request.running(), async)
         .map(rows -> {
           if (rows.rowCount() == 0) {
             throw CatalogErrors.conflict(

@@ -2,6 +2,7 @@ package io.kintsugi.catalog.counter;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -94,8 +95,9 @@ public final class CounterUpdater {
   /// Starts counting in the background. A failure there shows in the reports, which need the same
   /// work done.
   public void start(RuntimeEnvironment env, Duration pause, BooleanSupplier isUnfenced) {
+    var pacer = new IdlePacer(env);
     SequentialFutures.repeat(() ->
-        sleep(env, bucketsToRefresh.isEmpty() ? pause : PAUSE_WHILE_REFRESHING)
+        (bucketsToRefresh.isEmpty() ? sleep(pacer, pause) : sleep(env, PAUSE_WHILE_REFRESHING))
             .compose(_ -> isUnfenced.getAsBoolean() ? runInBackground() : Future.succeededFuture())
             .recover(_ -> sleep(env, PAUSE_AFTER_FAILURE))
             .map(true));
@@ -104,6 +106,12 @@ public final class CounterUpdater {
   private static Future<Void> sleep(RuntimeEnvironment env, Duration delay) {
     Promise<Void> elapsed = Promise.promise();
     env.after(delay, elapsed::complete);
+    return elapsed.future();
+  }
+
+  private static Future<Void> sleep(IdlePacer pacer, Duration delay) {
+    Promise<Void> elapsed = Promise.promise();
+    pacer.after(delay, elapsed::complete);
     return elapsed.future();
   }
 

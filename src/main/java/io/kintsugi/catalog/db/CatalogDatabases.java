@@ -8,5 +8,11 @@ package io.kintsugi.catalog.db;
 /// @param commits object commits and write sessions, on one connection
 /// @param counts queries that may read whole tables
 /// @param leases lease and node renewals; keeps working after a rollback was detected
+/// @param owned whether this is the embedded database of a single node, which no other node shares
 public record CatalogDatabases(
-    Database general, Database lookups, Database commits, Database counts, Database leases) {}
+    Database general,
+    Database lookups,
+    Database commits,
+    Database counts,
+    Database leases,
+    boolean owned) {}

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// steps that would make the loss of rows permanent: journal snapshots and the removal of orphans.
 public final class CatalogIntegrityMonitor {
   private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
+  private static final Duration IDLE_PAUSE = Duration.ofHours(1);
 
   private static final Duration MIN_KEY_CHECK_PAUSE = Duration.ofSeconds(10);
 
@@ -72,6 +73,7 @@ public final class CatalogIntegrityMonitor {
     new PeriodicJob(env, TaskKind.DATABASE_CHECK, this::checkInBackground)
         .firstAfter(MIN_PAUSE)
         .pausing(() -> MIN_PAUSE.plus(lastDuration.multipliedBy(PAUSE_FACTOR)))
+        .whenIdle(IDLE_PAUSE)
         .stalledAfter(COMPLETE_INTERVAL)
         .start();
   }

@@ -62,6 +62,12 @@ public final class Database {
     return withSetting("synchronous_commit = off");
   }
 
+  /// Returns an expression for the `RETURNING` clause of a single statement, which then commits as
+  /// with [#withAsyncCommit] if the SQL condition is true.
+  public static String asyncCommitIf(String condition) {
+    return "CASE WHEN " + condition + " THEN set_config('synchronous_commit', 'off', true) END";
+  }
+
   /// Returns a view that caches plans, for frequent transactions that access rows only by key.
   public Database withGenericPlans() {
     return withSetting("plan_cache_mode = force_generic_plan");
@@ -118,6 +124,11 @@ public final class Database {
   /// Enables cached plans for the rest of the transaction, which must access rows only by key.
   public static void useGenericPlans(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_generic_plan").execute();
+  }
+
+  /// Lets the transaction commit as with [#withAsyncCommit].
+  public static void useAsyncCommit(SqlConnection tx) {
+    tx.query("SET LOCAL synchronous_commit = off").execute();
   }
 
   /// Disables bitmap scans for the rest of the transaction. With stale statistics, `ORDER BY ...

@@ -215,6 +215,8 @@ public final class HealClaimRepository {
         .compose(rows -> {
           var ids = SqlRows.longs(rows);
           if (ids.isEmpty()) {
+            // The lock on the session is all that was written.
+            Database.useAsyncCommit(tx);
             return Future.succeededFuture(new ClaimedHeals(List.of()));
           }
           return claimPacked(tx, request, rows)

@@ -40,7 +40,8 @@ public final class CatalogObjectHandlers {
             databases.commits(),
             commitQueue,
             env,
-            config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
+            config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS),
+            databases.owned());
     dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
     dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
     dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);

@@ -55,6 +55,7 @@ public final class WriteSessionRepository {
           + " AND write_id < ($1 || lpad(to_hex($2::bigint), 16, '0'))::uuid";
 
   private final Database db;
+  private final Database extensionDb;
   private final KeyedSerialExecutor commitQueue;
   private final RuntimeEnvironment env;
   private final long leaseMillis;
@@ -62,9 +63,16 @@ public final class WriteSessionRepository {
   /// The last low watermark written to the change log, by session id.
   private final Map<String, Long> loggedWatermarks = new HashMap<>();
 
+  /// @param ownsDatabase lets a renewal that only extends the lease skip the wait for the disk. If
+  ///   a crash undoes it, the session at worst expires, and its commits are rejected
   public WriteSessionRepository(
-      Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env, long leaseMillis) {
+      Database db,
+      KeyedSerialExecutor commitQueue,
+      RuntimeEnvironment env,
+      long leaseMillis,
+      boolean ownsDatabase) {
     this.db = db;
+    extensionDb = ownsDatabase ? db.withAsyncCommit() : db;
     this.commitQueue = commitQueue;
     this.env = env;
     this.leaseMillis = leaseMillis;
@@ -119,7 +127,8 @@ public final class WriteSessionRepository {
     boolean advanced =
         request.lowWatermark() > loggedWatermarks.getOrDefault(request.sessionId(), 0L);
     return commitQueue
-        .submit(() -> db.inTransaction(tx -> renew(tx, request, advanced)))
+        .submit(
+            () -> (advanced ? db : extensionDb).inTransaction(tx -> renew(tx, request, advanced)))
         .onSuccess(
             _ -> loggedWatermarks.merge(request.sessionId(), request.lowWatermark(), Math::max));
   }

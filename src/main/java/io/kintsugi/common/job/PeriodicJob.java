@@ -41,6 +41,8 @@ public final class PeriodicJob {
   private @Nullable Supplier<Duration> pause;
   private Supplier<TaskSummary.@Nullable Progress> progress = () -> null;
   private Supplier<List<TaskSummary>> parts = List::of;
+  private @Nullable IdlePacer pacer;
+  private Supplier<Duration> idleDelay = () -> Duration.ZERO;
   private @Nullable Timer nextRun;
   private Future<Void> currentRun = Future.succeededFuture();
   private boolean backoff;
@@ -103,6 +105,24 @@ public final class PeriodicJob {
     return this;
   }
 
+  /// Lets an idle node stretch the time between runs up to the given limit. See [IdlePacer].
+  public PeriodicJob whenIdle(Duration limit) {
+    return whenIdle(() -> limit);
+  }
+
+  /// Like [#whenIdle(Duration)]. With [#pausing], the limit is read at the end of each run.
+  public PeriodicJob whenIdle(Supplier<Duration> limit) {
+    idleDelay = limit;
+    pacer = new IdlePacer(env);
+    stopActions.add(pacer::close);
+    return this;
+  }
+
+  /// Returns whether the node is idle. Requires [#whenIdle].
+  public boolean isNodeIdle() {
+    return pacer != null && pacer.isIdle();
+  }
+
   public PeriodicJob firstAfter(Duration delay) {
     firstDelay = delay;
     return this;
@@ -134,7 +154,10 @@ public final class PeriodicJob {
       scheduleRun(firstDelay);
     }
     if (period != null) {
-      stopActions.add(env.every(period, catchUp ? this::runAgain : this::runNow)::cancel);
+      Runnable run = catchUp ? this::runAgain : this::runNow;
+      var timer =
+          pacer == null ? env.every(period, run) : pacer.every(period, idleDelay.get(), run);
+      stopActions.add(timer::cancel);
     }
     return this;
   }
@@ -225,7 +248,10 @@ public final class PeriodicJob {
 
   private void scheduleRun(Duration delay) {
     cancelNextRun();
-    nextRun = env.after(delay, this::runNow);
+    nextRun =
+        pacer == null || pause == null
+            ? env.after(delay, this::runNow)
+            : pacer.after(delay, idleDelay.get(), this::runNow);
   }
 
   private void cancelNextRun() {

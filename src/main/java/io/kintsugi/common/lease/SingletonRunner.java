@@ -1,5 +1,6 @@
 package io.kintsugi.common.lease;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
@@ -19,7 +20,8 @@ import org.slf4j.LoggerFactory;
 ///
 /// In a cluster the term ends as soon as the lease may have expired, measured from before the last
 /// successful renewal was sent. A single node has no competitor, so its term outlasts a database
-/// outage and ends only if the catalog names another holder. Confined to its verticle's context.
+/// outage and ends only if the catalog names another holder. An idle node asks for a longer lease,
+/// and returns to the normal one as soon as it is active. Confined to its verticle's context.
 public final class SingletonRunner {
   private static final Logger LOG = LoggerFactory.getLogger(SingletonRunner.class);
   private static final int RENEWALS_PER_LEASE = 4;
@@ -28,7 +30,9 @@ public final class SingletonRunner {
   private final RuntimeEnvironment env;
   private final String name;
   private final Function<LeaseTerm, Future<?>> service;
+  private final IdlePacer pacer;
   private String holder;
+  private Duration activeDelay = RETRY_DELAY;
   private RuntimeEnvironment.@Nullable Timer nextAttempt;
   private @Nullable LeaseTerm term;
   private boolean stopped;
@@ -39,6 +43,7 @@ public final class SingletonRunner {
     this.env = env;
     this.name = name;
     this.service = service;
+    pacer = new IdlePacer(env);
     holder = newHolder(env);
   }
 
@@ -55,6 +60,7 @@ public final class SingletonRunner {
   /// Ends the term and releases the lease, so that another node can take over at once.
   public Future<Void> stop() {
     stopped = true;
+    pacer.close();
     if (nextAttempt != null) {
       nextAttempt.cancel();
     }
@@ -72,7 +78,7 @@ public final class SingletonRunner {
 
   private Future<Void> acquire() {
     long sentNanos = env.nanos();
-    var request = new AcquireLease(name, holder);
+    var request = new AcquireLease(name, holder, pacer.isIdle() ? true : null);
     return env.bus()
         .request(CatalogLeaseContract.ACQUIRE_LEASE, request)
         .transform(response -> {
@@ -80,7 +86,7 @@ public final class SingletonRunner {
             return Future.succeededFuture();
           }
           if (response.succeeded() && request.holder().equals(holder)) {
-            return onStatus(response.result(), sentNanos);
+            return onStatus(request, response.result(), sentNanos);
           }
           LOG.debug("Failed to acquire lease name={}", name, response.cause());
           scheduleAttempt(RETRY_DELAY);
@@ -92,11 +98,17 @@ public final class SingletonRunner {
     nextAttempt = env.after(delay, this::acquire);
   }
 
-  private Future<Void> onStatus(LeaseStatus status, long sentNanos) {
+  private Future<Void> onStatus(AcquireLease request, LeaseStatus status, long sentNanos) {
     var lease = Duration.ofMillis(status.leaseMillis());
     var renewalDelay = lease.dividedBy(RENEWALS_PER_LEASE);
-    scheduleAttempt(
-        status.acquired() || renewalDelay.compareTo(RETRY_DELAY) < 0 ? renewalDelay : RETRY_DELAY);
+    if (request.idle() == null) {
+      activeDelay = renewalDelay;
+    }
+    if (status.acquired()) {
+      nextAttempt = pacer.after(activeDelay, renewalDelay, this::acquire);
+    } else {
+      scheduleAttempt(renewalDelay.compareTo(RETRY_DELAY) < 0 ? renewalDelay : RETRY_DELAY);
+    }
     long expiryNanos = sentNanos + lease.toNanos();
     var current = term;
     if (current != null) {

@@ -41,7 +41,12 @@ public final class CatalogLeaseContract {
   /// Renews the holder's lease, or takes it if it is free or has expired.
   ///
   /// @param holder the node name, a slash and text that is unique to the process
-  public record AcquireLease(String name, String holder) {}
+  /// @param idle true if the holder's node is idle, and would rather have a longer lease
+  public record AcquireLease(String name, String holder, @Nullable Boolean idle) {
+    public AcquireLease(String name, String holder) {
+      this(name, holder, null);
+    }
+  }
 
   /// The result of [AcquireLease].
   ///

@@ -63,7 +63,8 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
         }
       };
   private long lastStreamId;
-  private long lastTickNanos = System.nanoTime();
+  private long lastTickNanos;
+  private boolean tickScheduled;
   private boolean closed;
 
   public StreamMultiplexer(Vertx vertx, String node) {
@@ -81,7 +82,6 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
         eventBus
             .<StreamFrame>localConsumer(address, message -> receive(message.body()))
             .completion();
-    vertx.setPeriodic(timeouts.tickMillis(), _ -> tick());
     context.closeFuture().add(this);
   }
 
@@ -135,6 +135,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
 
   void add(StreamEndpoint endpoint) {
     streams.put(endpoint.streamId, endpoint);
+    scheduleTick();
     if (closed) {
       context.runOnContext(_ -> endpoint.fail(unavailable("The stream peer was shut down"), true));
     }
@@ -196,11 +197,21 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     }
   }
 
+  /// Ticks only while there are streams, because every verticle has a multiplexer.
+  private void scheduleTick() {
+    if (!tickScheduled && !closed && !streams.isEmpty()) {
+      tickScheduled = true;
+      lastTickNanos = System.nanoTime();
+      context.setTimer(timeouts.tickMillis(), _ -> tick());
+    }
+  }
+
   private void tick() {
     long now = System.nanoTime();
     // After a pause of this process, frames from live peers may still be waiting in the queue.
     boolean processWasPaused = now - lastTickNanos > timeouts.peerTimeoutMillis() * 1_000_000 / 2;
-    lastTickNanos = now;
+    tickScheduled = false;
+    scheduleTick();
     for (var endpoint : new ArrayList<>(streams.values())) {
       if (processWasPaused) {
         endpoint.recordPeerAlive(now);

@@ -1,6 +1,7 @@
 package io.kintsugi.federation.registry;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -34,7 +35,7 @@ public final class FileOriginStateCache {
 
   public Future<Void> start() {
     env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, this::update);
-    env.every(RELOAD_INTERVAL, this::load);
+    new IdlePacer(env).every(RELOAD_INTERVAL, this::load);
     return load();
   }
 

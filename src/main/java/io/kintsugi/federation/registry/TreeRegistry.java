@@ -1,5 +1,6 @@
 package io.kintsugi.federation.registry;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
@@ -53,7 +54,7 @@ public final class TreeRegistry {
 
   public Future<Void> start() {
     env.bus().subscribe(TreeContract.TREE_CHANGED, _ -> reload());
-    env.every(RELOAD_INTERVAL, this::reload);
+    new IdlePacer(env).every(RELOAD_INTERVAL, this::reload);
     return load()
         .recover(cause -> {
           // Do not fail startup if the catalog is not ready. Trees are loaded on demand.

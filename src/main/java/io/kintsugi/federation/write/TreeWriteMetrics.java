@@ -1,5 +1,6 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import java.time.Duration;
@@ -15,7 +16,7 @@ public final class TreeWriteMetrics {
 
   public TreeWriteMetrics(RuntimeEnvironment env) {
     this.env = env;
-    env.every(PERIOD, this::publish);
+    new IdlePacer(env).every(PERIOD, this::publish);
   }
 
   void recordWrite(long bytes) {

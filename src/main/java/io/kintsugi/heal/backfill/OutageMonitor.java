@@ -1,6 +1,7 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.OutageContract.OriginOutage;
@@ -148,7 +149,7 @@ public final class OutageMonitor {
     nextTrimAt = env.monotonicNow().plus(INITIAL_TRIM_DELAY);
     env.bus()
         .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
-    checks.every(CHECK_INTERVAL).start();
+    checks.every(CHECK_INTERVAL).whenIdle(IdlePacer.IDLE_INTERVAL).start();
     env.bus()
         .subscribe(
             OutageContract.OUTAGES_CHANGED,

@@ -2,6 +2,7 @@ package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.PoolTopology;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
@@ -101,7 +102,11 @@ public final class RebalanceCoordinator {
   }
 
   public void start() {
-    job.every(CHECK_INTERVAL).stalledAfter(STALL_LIMIT).start().runNow();
+    job.every(CHECK_INTERVAL)
+        .whenIdle(IdlePacer.IDLE_INTERVAL)
+        .stalledAfter(STALL_LIMIT)
+        .start()
+        .runNow();
   }
 
   public void close() {
@@ -187,6 +192,9 @@ public final class RebalanceCoordinator {
 
   private Future<?> advanceDrains(List<Drain> drains) {
     var running = drains.stream().filter(drain -> drain.state() == DrainState.RUNNING).toList();
+    if (!running.isEmpty() || removedSweepCursor != null) {
+      IdlePacer.reportActivity(env);
+    }
     draining =
         running.stream()
             .map(Drain::originId)

@@ -2,6 +2,7 @@ package io.kintsugi.journal.write;
 
 import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.common.PoolTopology;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
@@ -327,6 +328,7 @@ public final class JournalReplicator {
           return writeChanges(changes.changes(), Set.of())
               .map(last -> {
                 durableSeq = last;
+                IdlePacer.reportActivity(env);
                 return changes.more();
               });
         });

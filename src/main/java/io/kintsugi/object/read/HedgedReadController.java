@@ -1,6 +1,7 @@
 package io.kintsugi.object.read;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -38,7 +39,7 @@ public final class HedgedReadController {
   }
 
   public void start() {
-    env.every(PUBLISH_INTERVAL, this::publish);
+    new IdlePacer(env).every(PUBLISH_INTERVAL, this::publish);
   }
 
   long slowNanos() {

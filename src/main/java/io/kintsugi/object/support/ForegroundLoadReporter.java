@@ -1,5 +1,6 @@
 package io.kintsugi.object.support;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.LoadReported;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -15,16 +16,18 @@ public final class ForegroundLoadReporter {
   private static final Duration REQUEST_OVERHEAD = Duration.ofMillis(20);
 
   private final RuntimeEnvironment env;
+  private final IdlePacer pacer;
   private int inFlight;
   private long unreportedNanos;
   private long updatedNanos;
 
   public ForegroundLoadReporter(RuntimeEnvironment env) {
     this.env = env;
+    pacer = new IdlePacer(env);
   }
 
   public void start() {
-    env.every(PERIOD, this::report);
+    pacer.every(PERIOD, this::report);
   }
 
   /// Wraps a handler so that its requests count as load.
@@ -37,6 +40,9 @@ public final class ForegroundLoadReporter {
 
   /// Counts the time until `work` completes as load.
   public <T> Future<T> track(Future<T> work) {
+    if (pacer.isIdle()) {
+      IdlePacer.reportActivity(env);
+    }
     update(1);
     return work.onComplete(_ -> update(-1));
   }

@@ -1,9 +1,11 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -12,24 +14,30 @@ import org.jspecify.annotations.Nullable;
 /// most one inspection runs at a time, so a hung disk occupies one worker thread. Confined to the
 /// origin's context.
 public final class DeviceMonitor {
+  /// A SMART query restarts the standby timer of many disks. This exceeds the longest such timer.
+  private static final Duration IDLE_INTERVAL = Duration.ofHours(6);
 
   private final Context context;
   private final RuntimeEnvironment env;
   private final Consumer<DeviceHealth> listener;
+  private final IdlePacer pacer;
   private @Nullable DeviceInspector inspector;
   private @Nullable String incarnation;
   private Future<DeviceHealth> latest = Future.succeededFuture(DeviceHealth.UNKNOWN);
-  private long dueNanos;
+  private long inspectedNanos;
 
   public DeviceMonitor(Context context, RuntimeEnvironment env, Consumer<DeviceHealth> listener) {
     this.context = context;
     this.env = env;
     this.listener = listener;
+    pacer = new IdlePacer(env);
   }
 
   /// Starts an inspection if one is due.
   public void onProbe(String device, @Nullable String probedIncarnation) {
-    if (!isInspecting(device, probedIncarnation) || env.nanos() - dueNanos >= 0) {
+    var interval = pacer.isIdle() ? IDLE_INTERVAL : DeviceInspector.INTERVAL;
+    if (!isInspecting(device, probedIncarnation)
+        || env.nanos() - inspectedNanos >= interval.toNanos()) {
       inspect(device, probedIncarnation);
     }
   }
@@ -43,7 +51,7 @@ public final class DeviceMonitor {
     var current = sameDisk ? Objects.requireNonNull(inspector) : new DeviceInspector(device);
     inspector = current;
     incarnation = probedIncarnation;
-    dueNanos = env.nanos() + DeviceInspector.INTERVAL.toNanos();
+    inspectedNanos = env.nanos();
     var now = env.clock().instant();
     latest =
         context.executeBlocking(() -> current.inspect(now), false).map(Objects::requireNonNull);

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.stored.StoredPolicyCodec;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -71,7 +72,7 @@ public final class PoolManager {
         request -> Future.succeededFuture(explain(request)));
     bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> reload());
     bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> reload());
-    env.every(RELOAD_INTERVAL, this::reload);
+    new IdlePacer(env).every(RELOAD_INTERVAL, this::reload);
     reload();
   }
 

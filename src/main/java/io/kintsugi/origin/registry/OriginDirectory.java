@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.ServiceProblem;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
@@ -74,6 +75,8 @@ public final class OriginDirectory {
 
   /// Nobody reads the reports of a node without a cluster, so they need not stay current.
   private static final Duration STANDALONE_HEARTBEAT_INTERVAL = Duration.ofMinutes(1);
+
+  private static final Duration IDLE_HEARTBEAT_INTERVAL = Duration.ofMinutes(10);
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
@@ -189,11 +192,13 @@ public final class OriginDirectory {
         .compose(_ -> registry.deployAll())
         .compose(_ -> {
           started = true;
-          env.every(
-              clustered ? HEARTBEAT_INTERVAL : STANDALONE_HEARTBEAT_INTERVAL,
-              this::heartbeatQuietly);
           if (clustered) {
+            env.every(HEARTBEAT_INTERVAL, this::heartbeatQuietly);
             env.every(EXPIRY_CHECK_INTERVAL, this::expireReports);
+          } else {
+            new IdlePacer(env)
+                .every(
+                    STANDALONE_HEARTBEAT_INTERVAL, IDLE_HEARTBEAT_INTERVAL, this::heartbeatQuietly);
           }
           return heartbeat().onSuccess(_ -> notifyPeers(false));
         });

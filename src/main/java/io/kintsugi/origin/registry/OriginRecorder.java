@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.PublishMembership;
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A record holds the definition and the credentials together, so the two always match.
 public final class OriginRecorder {
-  /// The longest delay before a changed credential file is recorded.
+  /// The longest delay before a changed credential file is recorded, unless the node is idle.
   private static final Duration INTERVAL = Duration.ofSeconds(10);
 
   /// Replication starts shortly after the fence is lifted, or after a node has taken it over.
@@ -60,7 +61,7 @@ public final class OriginRecorder {
   }
 
   public void start() {
-    job.every(INTERVAL).start();
+    job.every(INTERVAL).whenIdle(IdlePacer.IDLE_INTERVAL).start();
     env.bus()
         .handle(
             OriginRegistryContract.RESTORE_ORIGINS,

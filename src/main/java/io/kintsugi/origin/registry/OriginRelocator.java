@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
@@ -48,7 +49,10 @@ public final class OriginRelocator {
   /// Paths can be stored only once the catalog is no longer fenced.
   public void start() {
     var job =
-        new PeriodicJob(env, TaskKind.ORIGIN_RELOCATION, this::check).every(CHECK_INTERVAL).start();
+        new PeriodicJob(env, TaskKind.ORIGIN_RELOCATION, this::check)
+            .every(CHECK_INTERVAL)
+            .whenIdle(IdlePacer.IDLE_INTERVAL)
+            .start();
     env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> job.runNow());
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> job.runNow());
   }

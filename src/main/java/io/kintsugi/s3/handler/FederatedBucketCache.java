@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.ListTrees;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -28,7 +29,7 @@ public final class FederatedBucketCache {
     this.env = env;
     env.bus().subscribe(TreeContract.TREE_CHANGED, _ -> load());
     env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> load());
-    env.every(RELOAD_INTERVAL, this::load);
+    new IdlePacer(env).every(RELOAD_INTERVAL, this::load);
     load();
   }
 

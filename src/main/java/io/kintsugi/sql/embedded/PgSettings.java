@@ -17,6 +17,11 @@ final class PgSettings {
   /// low because the server shares the host with the node.
   private static final Map<String, String> STARTUP_SETTINGS = startupSettings();
 
+  /// These spare the disk of an idle node, whose heartbeats would otherwise be flushed one by one
+  /// and rewrite their whole pages every five minutes. They are not verified, because a server that
+  /// an earlier release started is safe without them.
+  private static final String TUNING = " -c wal_writer_delay=10s -c checkpoint_timeout=30min";
+
   /// Fixed when the database is created.
   private static final Map<String, String> INITDB_SETTINGS =
       Map.of("data_checksums", "on", "server_encoding", "UTF8");
@@ -45,7 +50,8 @@ final class PgSettings {
     return STARTUP_SETTINGS.entrySet().stream()
         .map(setting -> "-c " + setting.getKey() + "='" + setting.getValue() + "'")
         .collect(
-            Collectors.joining(" ", "", " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
+            Collectors.joining(
+                " ", "", TUNING + " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
   }
 
   /// Describes every setting that differs from its required value.

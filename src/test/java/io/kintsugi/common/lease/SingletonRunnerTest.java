@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.testing.FakeLeases;
+import io.kintsugi.testing.IdleFixture;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.Future;
@@ -18,6 +21,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests when a singleton service starts and stops (F3).
 class SingletonRunnerTest {
@@ -92,6 +97,37 @@ class SingletonRunnerTest {
           return Future.succeededFuture(response);
         });
     assertThat(request.cause()).hasMessage("Node node-1 no longer runs the test service");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"120000, 2", "10000, 24"})
+  void idleNodeRenewsAsOftenAsItsLeaseRequires(long idleLeaseMillis, int renewalsPerMinute) {
+    try (var node = new IdleFixture()) {
+      var leases = new FakeLeases();
+      leases.idleLeaseMillis = idleLeaseMillis;
+      node.client.runOnContext(() -> {
+        leases.register(node.time.bus());
+        return new SingletonRunner(node.time, "test", Future::succeededFuture).start();
+      });
+      node.setIdle(true);
+      for (int i = 0; i < 24; i++) {
+        node.advance(Duration.ofMillis(2_500));
+        awaitResponses(node);
+      }
+      assertThat(leases.requests).filteredOn(r -> r.idle() != null).hasSize(renewalsPerMinute);
+
+      leases.requests.clear();
+      node.setIdle(false);
+      // With the longer lease, the renewal that was postponed goes out at once.
+      node.advance(Duration.ofMillis(idleLeaseMillis > 10_000 ? 0 : 2_500));
+      awaitResponses(node);
+      assertThat(leases.requests).singleElement().matches(request -> request.idle() == null);
+    }
+  }
+
+  /// Requests are answered in order.
+  private static void awaitResponses(IdleFixture node) {
+    node.client.request(CatalogLeaseContract.RELEASE_LEASE, new ReleaseLease("other", "other"));
   }
 
   @Test
