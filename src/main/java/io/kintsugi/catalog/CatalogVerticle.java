@@ -272,7 +272,7 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogObjectHandlers.register(dispatcher, databases, integrity, config);
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
-    CatalogHealHandlers.register(dispatcher, databases);
+    CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
     CatalogGcHandlers.register(dispatcher, databases, integrity, config);
     CatalogRecoveryHandlers.register(dispatcher, databases, integrity);

@@ -32,7 +32,7 @@ public final class DatabaseIntegrityCheck {
   /// One statement checks a whole table, which can take hours.
   private static final int TABLE_TIMEOUT_SECONDS = 86_400;
 
-  /// Omits the unlogged copy of a snapshot, whose rows are counted as they are read.
+  /// Omits unlogged tables, which hold nothing that must last.
   private static final String TABLES =
       "SELECT oid FROM pg_class WHERE relkind IN ('r', 't') AND relpersistence = 'p'";
 

@@ -28,14 +28,19 @@ import io.kintsugi.catalog.CatalogRebuildIT.RandomWorkload;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
@@ -43,8 +48,13 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
@@ -307,6 +317,67 @@ class CatalogCountersIT {
       catalog.sql("SELECT reset_counters(); DELETE FROM recount_queue");
       awaitCounted(catalog);
       assertReportsMatchRecount(catalog);
+    }
+  }
+
+  @Test
+  void healQueueAndGarbageAreReportedWithoutReadingTheirRows() throws SQLException {
+    try (var catalog = new CatalogFixture();
+        var lockHolder = catalog.connect();
+        var statement = lockHolder.createStatement()) {
+      catalog.sql(
+          """
+          INSERT INTO origin (origin_id, kind, path, state, incarnation) VALUES ('o0', 'local', '/', 'ready', 'aa');
+          DO $$ BEGIN FOR n IN 1..1200 LOOP
+            INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+              VALUES (gen_random_uuid(), 'scan', 0, 'Background', 1);
+            INSERT INTO garbage_shard VALUES (gen_random_uuid(), 0, gen_random_uuid(), 'o0', 'aa', NULL, 5, now());
+          END LOOP; END $$;
+          INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
+                               footer_bytes, footer_sha256, shard_sha256, shard_bytes, live)
+          SELECT gen_random_uuid(), gen_random_uuid(), 0, 0, 0, 1, 1, 1, 0, '', '', 1, n > 7
+            FROM generate_series(1, 9) n;
+          UPDATE heal_task SET due = now() + interval '1 hour', reason = 'no space' WHERE task_id <= 30;
+          UPDATE heal_task SET unrecoverable = true WHERE task_id <= 10;
+          UPDATE heal_task SET owner = 'me', lease_until = now() + interval '1 hour' WHERE task_id IN (31, 32);
+          UPDATE heal_task SET owner = 'me', lease_until = now() + interval '10 ms' WHERE task_id = 33;
+          UPDATE heal_task SET state = 'done', completed = now() - interval '1 hour' WHERE task_id > 1100;
+          SELECT pg_sleep(0.01)
+          """);
+      assertThat(catalog.sql("SELECT count(*) FROM heal_task_count")).as("merged").isLessThan(300);
+      assertThat(catalog.sql("SELECT count(*) FROM garbage_count")).as("merged").isLessThan(300);
+      lockHolder.setAutoCommit(false);
+      for (var change :
+          List.of("1", "merge_heal_task_counts(), merge_garbage_counts()", "recount_work()")) {
+        catalog.sql("SELECT 1, " + change);
+        statement.execute("LOCK heal_task, garbage_shard, segment");
+        assertThat(catalog.call(CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue()))
+            .isEqualTo(new HealQueueStats(1068, 20, 2, 10, 0, 0));
+        var garbage = catalog.call(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
+        assertThat(garbage.deadSegments()).isEqualTo(7);
+        assertThat(garbage.origins().getFirst().garbageShards()).isEqualTo(1200);
+        assertThat(garbage.origins().getFirst().garbageBytes()).isEqualTo(6000);
+        lockHolder.rollback();
+        assertThat(
+                catalog
+                    .call(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
+                    .causes())
+            .containsExactly(new CauseBacklog(HealCause.SCAN, 1100, 2, 0, "no space"));
+      }
+    }
+  }
+
+  @Test
+  void backfillDoesNotOutrunTheCounters() {
+    try (var catalog = new CatalogFixture()) {
+      new RandomWorkload(catalog, SEED).run(10);
+      var request = new EnqueueBackfills(List.of("o0"), 1, List.of(), null, 1_000);
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> {
+            catalog.call(CatalogOutageContract.ENQUEUE_BACKFILLS, request);
+            return catalog.sql("SELECT count(*) FROM recount_queue") == 0;
+          });
     }
   }
 

@@ -8,7 +8,6 @@ import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.CLASSIFY_ORPHANS;
-import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
@@ -16,6 +15,7 @@ import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_ORPHAN_CANDIDATES;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.JournalContract;
@@ -28,7 +28,6 @@ import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
-import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
@@ -59,7 +58,7 @@ class CatalogDamageIT {
   @Test
   void refusesSnapshot() throws Exception {
     try (var catalog = startWithZeroed("object")) {
-      assertDamaged(catalog.expectFailure(CREATE_SNAPSHOT, new CreateSnapshot()));
+      assertSnapshotRefused(catalog);
       awaitFence(catalog);
     }
   }
@@ -111,7 +110,7 @@ class CatalogDamageIT {
     try (var catalog = startWithZeroed("bucket_document")) {
       catalog.sql("INSERT INTO bucket_document VALUES ('files', 'cors', '')");
 
-      assertDamaged(catalog.expectFailure(CREATE_SNAPSHOT, new CreateSnapshot()));
+      assertSnapshotRefused(catalog);
     }
   }
 
@@ -121,16 +120,16 @@ class CatalogDamageIT {
     try (var catalog = startIntact()) {
       for (var table : List.of("bucket", "object", "version", "segment", "location")) {
         catalog.sql("CREATE TABLE saved AS TABLE %1$s; TRUNCATE %1$s".formatted(table));
-        assertDamaged(catalog.expectFailure(CREATE_SNAPSHOT, new CreateSnapshot()));
+        assertSnapshotRefused(catalog);
         catalog.sql(
             "INSERT INTO %s OVERRIDING SYSTEM VALUE TABLE saved; DROP TABLE saved"
                 .formatted(table));
         unfence(catalog);
       }
-      catalog.call(CREATE_SNAPSHOT, new CreateSnapshot());
+      CatalogSnapshots.take(catalog);
 
       catalog.sql("TRUNCATE object, version, segment, location");
-      assertDamaged(catalog.expectFailure(CREATE_SNAPSHOT, new CreateSnapshot()));
+      assertSnapshotRefused(catalog);
     }
   }
 
@@ -156,7 +155,7 @@ class CatalogDamageIT {
       catalog.call(FINISH_REBUILD, new FinishRebuild());
       unfence(catalog);
 
-      assertThat(catalog.call(CREATE_SNAPSHOT, new CreateSnapshot()).seq()).isPositive();
+      assertThat(CatalogSnapshots.take(catalog).seq()).isPositive();
     }
   }
 
@@ -217,6 +216,11 @@ class CatalogDamageIT {
 
   private static void unfence(CatalogFixture catalog) {
     catalog.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
+  }
+
+  private static void assertSnapshotRefused(CatalogFixture catalog) {
+    assertDamaged(
+        catchThrowableOfType(KintsugiException.class, () -> CatalogSnapshots.take(catalog)));
   }
 
   private static void assertDamaged(KintsugiException failure) {

@@ -11,12 +11,10 @@ import static io.kintsugi.contract.catalog.CatalogGcContract.RECORD_VERIFY_STATS
 import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
 import static io.kintsugi.contract.catalog.CatalogGcContract.SET_SAFE_MODE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
-import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN_WRITES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.LOAD_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
-import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
@@ -42,12 +40,10 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SetSafeMode;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
-import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
@@ -82,8 +78,6 @@ class CatalogRebuildAfterGcIT {
       new JsonObject().put("graceMillis", 3_600_000).put("orphanGraceMillis", 3_600_000);
   private static final JsonObject FENCED_CONFIG = ORIGINAL_CONFIG.copy().put("journal", true);
   private static final String PACK = "packs/" + "a".repeat(16) + "-";
-
-  private record Snapshot(long seq, List<SnapshotRow> rows) {}
 
   private static Segment packed(CatalogFixture catalog, String session, int number) {
     var segment = catalog.segment(session, 0, 0, 100, new ErasureLayout(1, 2));
@@ -130,20 +124,6 @@ class CatalogRebuildAfterGcIT {
     catalog.call(
         DELETE_OBJECTS,
         new DeleteObjects("photos", List.of(new DeleteKey(key, null, WritePrecondition.NONE))));
-  }
-
-  private static Snapshot snapshot(CatalogFixture catalog) {
-    var created = catalog.call(CREATE_SNAPSHOT, new CreateSnapshot());
-    long seq = created.seq();
-    var rows = new ArrayList<SnapshotRow>();
-    Long next = 0L;
-    while (next != null) {
-      var page =
-          catalog.call(READ_SNAPSHOT, new ReadSnapshot(created.snapshotId(), next, 50, 1 << 20));
-      rows.addAll(page.rows());
-      next = page.nextAfter();
-    }
-    return new Snapshot(seq, rows);
   }
 
   private static void compact(
@@ -217,7 +197,7 @@ class CatalogRebuildAfterGcIT {
       delete(original, "k4");
       delete(original, "file4");
       collect(original, List.of("o0"));
-      var snapshot = snapshot(original);
+      var snapshot = CatalogSnapshots.take(original);
       collect(original, ORIGINS);
       delete(original, "k5");
       delete(original, "file5");
@@ -277,7 +257,7 @@ class CatalogRebuildAfterGcIT {
         var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
       recordSamples(original, "o0", 1_500, 1);
       original.call(SET_SAFE_MODE, new SetSafeMode("o0", "too much is bad"));
-      var snapshot = snapshot(original);
+      var snapshot = CatalogSnapshots.take(original);
 
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
       rebuilt.call(LOAD_SNAPSHOT, new LoadSnapshot(snapshot.rows(), snapshot.seq()));
@@ -299,7 +279,7 @@ class CatalogRebuildAfterGcIT {
           SAVE_ORIGIN_ROW,
           new SaveOriginRow("o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, INCARNATION, null));
       original.call(SET_SAFE_MODE, new SetSafeMode("o0", "too much is bad"));
-      var snapshot = snapshot(original);
+      var snapshot = CatalogSnapshots.take(original);
       var next = "b".repeat(16);
       original.call(
           SAVE_ORIGIN_ROW,
@@ -324,7 +304,7 @@ class CatalogRebuildAfterGcIT {
         var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
       original.createBucket("photos");
       original.put(original.openSession(), "photos", "a");
-      var snapshot = snapshot(original);
+      var snapshot = CatalogSnapshots.take(original);
       var older =
           snapshot.rows().stream()
               .map(row -> {

@@ -11,7 +11,6 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
-import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_PACKS_WITH_GAPS;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN_WRITES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
@@ -19,7 +18,6 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_ST
 import static io.kintsugi.contract.catalog.CatalogJournalContract.IMPORT_VERSION;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.LOAD_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
-import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
@@ -58,7 +56,6 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindPacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
@@ -67,10 +64,8 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
@@ -589,17 +584,14 @@ class CatalogRebuildIT {
         var fromSnapshot = new CatalogFixture(FENCED_CONFIG)) {
       var workload = new RandomWorkload(original, seed);
       workload.run(CHANGES / 2);
-      var created = original.call(CREATE_SNAPSHOT, new CreateSnapshot());
-      long seq = created.seq();
-      var snapshot = new ArrayList<SnapshotRow>();
-      Long next = 0L;
-      while (next != null) {
-        var page =
-            original.call(READ_SNAPSHOT, new ReadSnapshot(created.snapshotId(), next, 50, 1 << 20));
-        snapshot.addAll(page.rows());
-        next = page.nextAfter();
-      }
-      workload.run(CHANGES / 2);
+      var rowsAtSnapshot = dumpTables(original);
+      var pages = new AtomicInteger();
+      var taken =
+          CatalogSnapshots.take(
+              original, 10, () -> workload.run(pages.incrementAndGet() <= CHANGES / 6 ? 3 : 0));
+      assertThat(pages).as("pages, with writes and deletes between them").hasValueGreaterThan(15);
+      long seq = taken.seq();
+      var snapshot = taken.rows();
       var rows = dumpTables(original);
       var buckets = original.call(CatalogContract.LIST_BUCKETS, new ListBuckets());
       assertThat(BucketUsageAudit.countMismatches(original)).isZero();
@@ -611,6 +603,7 @@ class CatalogRebuildIT {
       fromSnapshot.call(BEGIN_REBUILD, new BeginRebuild(true));
       fromSnapshot.call(LOAD_SNAPSHOT, new LoadSnapshot(snapshot, null));
       fromSnapshot.call(LOAD_SNAPSHOT, new LoadSnapshot(snapshot, seq));
+      assertThat(dumpTables(fromSnapshot)).isEqualTo(rowsAtSnapshot);
       replay(fromSnapshot, changes(original, seq), new Random(seed));
       assertThat(dumpTables(fromSnapshot)).isEqualTo(rows);
 

@@ -463,7 +463,38 @@ class CatalogRegistryIT {
             .toList();
     return catalog.call(
         CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
-        new FindDrainObstacles(List.of("o0"), pool, minReplicas, true));
+        new FindDrainObstacles(List.of("o0"), pool, minReplicas, true, null));
+  }
+
+  @Test
+  void obstaclesAreFoundPageByPage() {
+    setLayout(4, 2);
+    var segment = putSegment(900_000, 4, 2);
+    var addEarlierSegments =
+        """
+        INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
+                             footer_bytes, footer_sha256, shard_sha256, shard_bytes)
+        SELECT id, id, 0, 0, 0, 1, 1, 1, 0, '', '', 1
+          FROM generate_series(%d, %d) n, CAST(lpad(n::text, 32, '0') AS uuid) id
+        """;
+    var request = new FindDrainObstacles(List.of("o0"), candidates(6), 1, true, null);
+    catalog.sql(addEarlierSegments.formatted(1, 1_999));
+    assertThat(obstacleBytesByPage(request)).containsExactly(segment.shardBytes(), 0L);
+    catalog.sql(addEarlierSegments.formatted(2_000, 2_000));
+    assertThat(obstacleBytesByPage(request)).containsExactly(0L, segment.shardBytes());
+  }
+
+  private List<Long> obstacleBytesByPage(FindDrainObstacles request) {
+    var bytes = new ArrayList<Long>();
+    String after = null;
+    do {
+      var page =
+          catalog.call(CatalogRegistryContract.FIND_DRAIN_OBSTACLES, request.withAfter(after));
+      assertThat(page.obstacles()).hasSize(page.requiredBytes() > 0 ? 1 : 0);
+      bytes.add(page.requiredBytes());
+      after = page.nextAfter();
+    } while (after != null);
+    return bytes;
   }
 
   @Test
@@ -473,7 +504,7 @@ class CatalogRegistryIT {
     var obstacle =
         new DrainObstacle(DrainObstacle.Kind.LAYOUT, "b-1", segment.layout(), List.of("o0"));
     assertThat(findObstacles(7, 1 << 30, 1))
-        .isEqualTo(new DrainObstacles(List.of(), segment.shardBytes()));
+        .isEqualTo(new DrainObstacles(List.of(), segment.shardBytes(), null));
     assertThat(findObstacles(7, 1, 1).obstacles()).as("no room").containsExactly(obstacle);
     assertThat(findObstacles(6, 1 << 30, 1).obstacles()).containsExactly(obstacle);
     setLayout(3, 2);

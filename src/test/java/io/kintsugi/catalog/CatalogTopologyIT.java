@@ -178,14 +178,14 @@ class CatalogTopologyIT {
             catalog
                 .call(
                     CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
-                    new FindDrainObstacles(sources, blocked, 1, false))
+                    new FindDrainObstacles(sources, blocked, 1, false, null))
                 .obstacles())
         .hasSize(1);
     assertThat(
             catalog
                 .call(
                     CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
-                    new FindDrainObstacles(sources, spare, 1, false))
+                    new FindDrainObstacles(sources, spare, 1, false, null))
                 .obstacles())
         .isEmpty();
     assertThat(

@@ -62,6 +62,18 @@ public final class CounterAudit {
                     bucket_id, sum(versions), sum(bytes), spare)
         FROM spare GROUP BY bucket_id, spare HAVING (sum(versions), sum(bytes)) <> (0, 0)
       UNION ALL
+      SELECT format('%%s lacks %%s items and %%s bytes', what, sum(items), sum(bytes)) FROM (
+        SELECT 'garbage on ' || origin_id, 1, length FROM garbage_shard
+        UNION ALL SELECT 'dead segments', 1, 0 FROM segment WHERE NOT live AND NOT retired
+        UNION ALL SELECT coalesce('garbage on ' || origin_id, 'dead segments'), -items, -bytes
+                    FROM garbage_count
+        UNION ALL SELECT concat_ws(' ', cause, unrecoverable, date_trunc('second', due) > now(),
+                                   owner IS NOT NULL AND lease_until > now()), 1, 0
+                    FROM heal_task WHERE state = 'open'
+        UNION ALL SELECT concat_ws(' ', cause, unrecoverable, waits_until > now() IS TRUE,
+                                   claimed_until > now() IS TRUE), -tasks, 0 FROM heal_task_count
+      ) work(what, items, bytes) GROUP BY what HAVING (sum(items), sum(bytes)) <> (0, 0)
+      UNION ALL
       SELECT 'changes are not counted yet' FROM counter_state
        WHERE recount_after IS NOT NULL OR EXISTS (SELECT FROM recount_queue)
       """

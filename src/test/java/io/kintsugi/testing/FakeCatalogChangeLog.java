@@ -38,7 +38,7 @@ public final class FakeCatalogChangeLog {
 
   public final AtomicInteger snapshotCount = new AtomicInteger();
 
-  /// Simulates a database crash, which empties the staging table.
+  /// Simulates a database crash, after the first page of each snapshot.
   public volatile boolean losesSnapshotRows;
 
   private final Map<Long, Change> changes = new ConcurrentSkipListMap<>();
@@ -64,8 +64,7 @@ public final class FakeCatalogChangeLog {
         CatalogJournalContract.FIND_UNKNOWN_WRITES,
         request -> succeeded(new UnknownWrites(request.writeIds())));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
-    bus.handle(
-        CatalogJournalContract.READ_SNAPSHOT, _ -> succeeded(new SnapshotPage(snapshot, null)));
+    bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request.after()));
     bus.handle(
         CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request.upToSeq())));
     bus.handle(
@@ -197,8 +196,17 @@ public final class FakeCatalogChangeLog {
             .map(changeSeq -> new SnapshotRow("change", Long.toString(changeSeq)))
             .toList();
     snapshot.clear();
-    snapshot.addAll(losesSnapshotRows ? List.of() : rows);
-    return new SnapshotCreated(snapshotCount.incrementAndGet(), end, rows.size());
+    snapshot.addAll(rows);
+    return new SnapshotCreated(snapshotCount.incrementAndGet(), end);
+  }
+
+  private Future<SnapshotPage> readSnapshot(long after) {
+    if (!losesSnapshotRows) {
+      return succeeded(new SnapshotPage(snapshot, null));
+    }
+    return after == 0
+        ? succeeded(new SnapshotPage(List.of(), 1L))
+        : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "Connection lost"));
   }
 
   private EmptyResponse prune(long upTo) {

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class CounterUpdater {
   private static final Duration PAUSE_WHILE_REFRESHING = Duration.ofMillis(100);
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(10);
+  private static final Duration MAX_PACING_DELAY = Duration.ofSeconds(2);
   private static final long IDS_PER_BATCH = 2_000;
 
   /// A report fails rather than wait for more ids than this, which take a few seconds to count.
@@ -125,6 +127,14 @@ public final class CounterUpdater {
     return queryBacklog(MAX_AWAITED_IDS)
         .compose(backlog ->
             backlog.getBoolean("far_behind") ? Future.failedFuture(notCounted()) : count(backlog));
+  }
+
+  /// Delays the response to a mass change until it has been counted, so that the next one cannot
+  /// leave the counters behind. Gives up after a moment, because repairs must not depend on them.
+  public <T> Future<T> keepPace(T response) {
+    return catchUp()
+        .timeout(MAX_PACING_DELAY.toMillis(), TimeUnit.MILLISECONDS)
+        .transform(_ -> Future.succeededFuture(response));
   }
 
   /// Runs a query on one snapshot of the counters. Call [#catchUp] first.

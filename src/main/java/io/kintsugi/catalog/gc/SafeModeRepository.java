@@ -51,8 +51,8 @@ public final class SafeModeRepository {
   private static final String GARBAGE_STATS =
       """
       WITH garbage AS (
-        SELECT origin_id, count(*) AS files, coalesce(sum(length), 0)::bigint AS bytes
-          FROM garbage_shard GROUP BY origin_id
+        SELECT origin_id, sum(items)::bigint AS files, sum(bytes)::bigint AS bytes
+          FROM garbage_count GROUP BY origin_id
       ), seen AS (
         SELECT origin_id, count(*) FILTER (WHERE state = 'seen') AS seen,
                count(*) FILTER (WHERE state <> 'quarantined'
@@ -74,6 +74,9 @@ public final class SafeModeRepository {
         LEFT JOIN gc_stats c USING (origin_id) LEFT JOIN origin_safe_mode b USING (origin_id)
        WHERE o.state <> 'removed' ORDER BY o.origin_id
       """;
+
+  private static final String DEAD_SEGMENTS =
+      "SELECT coalesce(sum(items), 0)::bigint FROM garbage_count WHERE origin_id IS NULL";
 
   /// Referenced shards are counted only above this number of orphans.
   private static final long MANY_ORPHANS = 1000;
@@ -166,7 +169,7 @@ public final class SafeModeRepository {
   }
 
   private Future<GarbageStats> queryGarbageStats() {
-    var deadSegments = db.query("SELECT count(*) FROM segment WHERE NOT live AND NOT retired");
+    var deadSegments = db.query(DEAD_SEGMENTS);
     var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis.getAsLong(), MANY_ORPHANS);
     return Future.all(deadSegments, rows)
         .map(_ -> {

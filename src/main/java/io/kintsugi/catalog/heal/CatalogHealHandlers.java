@@ -4,6 +4,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 
+import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.catalog.scan.UnitHistoryRepository;
@@ -12,17 +13,23 @@ import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.vertx.core.Future;
 
 /// Registers the methods of the heal queue and of the planners that fill it.
 public final class CatalogHealHandlers {
+  /// A report of this many shards comes from a scan, and more are likely to follow.
+  private static final int MASS_DAMAGE = 100;
+
   private CatalogHealHandlers() {}
 
-  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
-    registerQueue(dispatcher, databases);
-    registerPlanning(dispatcher, databases);
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CounterUpdater counters) {
+    registerQueue(dispatcher, databases, counters);
+    registerPlanning(dispatcher, databases, counters);
   }
 
-  private static void registerQueue(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerQueue(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CounterUpdater counters) {
     dispatcher.handle(
         CatalogRepairHistoryContract.GET_SEGMENT_HISTORY,
         CHECK_FENCE,
@@ -39,7 +46,11 @@ public final class CatalogHealHandlers {
         request ->
             reports
                 .report(request)
-                .compose(reported -> history.recordFaults(request).map(reported)));
+                .compose(reported -> history.recordFaults(request).map(reported))
+                .compose(reported ->
+                    request.damages().size() < MASS_DAMAGE
+                        ? Future.succeededFuture(reported)
+                        : counters.keepPace(reported)));
     dispatcher.handle(CatalogHealContract.REMAP_PRIORITIES, CHECK_FENCE, reports::remapPriorities);
     dispatcher.handle(
         CatalogHealContract.CREATE_HEAL_REQUEST,
@@ -72,16 +83,19 @@ public final class CatalogHealHandlers {
         new HealTaskCompleter(databases.general().withAsyncCommit().withGenericPlans())::complete);
   }
 
-  private static void registerPlanning(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerPlanning(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CounterUpdater counters) {
     var backfills =
         new BackfillEnqueuer(databases.general(), new DamageReportRepository(databases.general()));
     dispatcher.handle(
-        CatalogOutageContract.ENQUEUE_BACKFILLS, CHECK_FENCE, backfills::enqueueBackfills);
+        CatalogOutageContract.ENQUEUE_BACKFILLS,
+        CHECK_FENCE,
+        request -> backfills.enqueueBackfills(request).compose(counters::keepPace));
     dispatcher.handle(CatalogOutageContract.ENQUEUE_TRIMS, CHECK_FENCE, backfills::enqueueTrims);
     dispatcher.handle(
         CatalogRegistryContract.ENQUEUE_REMOVED_SHARDS,
         CHECK_FENCE,
-        backfills::enqueueRemovedShards);
+        request -> backfills.enqueueRemovedShards(request).compose(counters::keepPace));
     dispatcher.handle(
         CatalogOutageContract.TRIM_SHARDS,
         JOURNAL_ASYNC,

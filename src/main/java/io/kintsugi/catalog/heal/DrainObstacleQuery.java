@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.heal;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.catalog.origin.DrainRepository;
@@ -10,13 +11,22 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Finds the data on draining origins that the rest of the pool cannot take.
 public final class DrainObstacleQuery {
+  private static final long PAGE_SEGMENTS = 2_000;
+
+  private static final String PAGE_END =
+      "SELECT write_id FROM segment WHERE write_id > $1 ORDER BY write_id OFFSET $2 LIMIT 1";
+
   /// Parameters: `$1` the draining origins, `$2` to `$5` the pool, `$6` the number of writable
-  /// failure domains, `$7` the minimum replica count, `$8` the placement groups. `leaving` omits
-  /// segments that fit wherever their other shards are, which on a single node normally is all.
+  /// failure domains, `$7` the minimum replica count, `$8` the placement groups, `$9` and `$10` the
+  /// bounds of the page. `leaving` omits segments that fit wherever their other shards are, which
+  /// on a single node normally is all.
   private static final String UNPLACEABLE =
       """
       WITH target AS MATERIALIZED (
@@ -28,6 +38,7 @@ public final class DrainObstacleQuery {
           FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id)
          WHERE (s.k + s.m > $6::int OR EXISTS (SELECT FROM target WHERE group_name IS NOT NULL)
                 OR s.shard_bytes > (SELECT min(available_bytes) FROM target WHERE usable)) AND %s
+           AND l.write_id > $9 AND l.write_id <= $10 AND s.write_id > $9 AND s.write_id <= $10
          GROUP BY s.write_id
       )
       SELECT b.name, b.k, b.m, array_agg(DISTINCT source.id) AS origins,
@@ -61,6 +72,7 @@ public final class DrainObstacleQuery {
         FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id) %s,
              LATERAL (SELECT s.k, s.m, s.size_bytes) c
        WHERE %s AND b.strategy <> 'Replicated' AND NOT %s
+         AND l.write_id > $2 AND l.write_id <= $3 AND s.write_id > $2 AND s.write_id <= $3
       """
           .formatted(
               SegmentSql.JOIN_OWNERS,
@@ -74,10 +86,25 @@ public final class DrainObstacleQuery {
   }
 
   public Future<DrainObstacles> find(FindDrainObstacles request) {
+    var after = request.after() == null ? new UUID(0, 0) : SqlIds.uuid(request.after());
+    return db.inTransaction(tx -> {
+      Database.preferIndexOrder(tx);
+      return Database.run(tx, PAGE_END, after, PAGE_SEGMENTS - 1)
+          .compose(rows ->
+              findInPage(
+                  tx, request, after, rows.size() == 0 ? null : rows.iterator().next().getUUID(0)));
+    });
+  }
+
+  /// @param pageEnd null on the last page
+  private static Future<DrainObstacles> findInPage(
+      SqlConnection tx, FindDrainObstacles request, UUID after, @Nullable UUID pageEnd) {
+    var end = pageEnd == null ? new UUID(-1, -1) : pageEnd;
     Object sources = request.sourceOriginIds().toArray(String[]::new);
     var pool = RestripeRepository.toParameters(request.candidates()).values();
     var obstacles =
-        db.query(
+        Database.run(
+                tx,
                 UNPLACEABLE,
                 sources,
                 pool[0],
@@ -86,14 +113,21 @@ public final class DrainObstacleQuery {
                 pool[3],
                 request.writableDomains(),
                 request.minReplicas(),
-                pool[4])
+                pool[4],
+                after,
+                end)
             .map(rows -> SqlRows.map(rows, DrainObstacleQuery::toObstacle));
     Future<Long> requiredBytes =
         request.countBytes()
-            ? db.query(REQUIRED_BYTES, sources).map(rows -> rows.iterator().next().getLong(0))
+            ? Database.run(tx, REQUIRED_BYTES, sources, after, end)
+                .map(rows -> rows.iterator().next().getLong(0))
             : Future.succeededFuture(0L);
     return Future.all(obstacles, requiredBytes)
-        .map(_ -> new DrainObstacles(obstacles.result(), requiredBytes.result()));
+        .map(_ ->
+            new DrainObstacles(
+                obstacles.result(),
+                requiredBytes.result(),
+                pageEnd == null ? null : SqlIds.hex(pageEnd)));
   }
 
   private static DrainObstacle toObstacle(Row row) {

@@ -148,13 +148,13 @@ public final class HealClaimRepository {
 
   private static final String QUEUE_STATS =
       """
-      SELECT count(*) FILTER (WHERE due <= now() AND NOT claimed),
-             count(*) FILTER (WHERE due > now() AND NOT claimed AND NOT unrecoverable),
-             count(*) FILTER (WHERE claimed),
-             count(*) FILTER (WHERE unrecoverable),
+      SELECT greatest(0, sum(tasks) FILTER (WHERE NOT waiting AND NOT claimed))::bigint,
+             greatest(0, sum(tasks) FILTER (WHERE waiting AND NOT claimed AND NOT unrecoverable))::bigint,
+             greatest(0, sum(tasks) FILTER (WHERE claimed))::bigint,
+             greatest(0, sum(tasks) FILTER (WHERE unrecoverable))::bigint,
              (SELECT completed FROM heal_count), (SELECT failed FROM heal_count)
-        FROM (SELECT due, unrecoverable, owner IS NOT NULL AND lease_until >= now() AS claimed
-                FROM heal_task WHERE state = 'open') t
+        FROM (SELECT tasks, unrecoverable, waits_until > now() IS TRUE AS waiting,
+                     claimed_until > now() IS TRUE AS claimed FROM heal_task_count) c
       """;
 
   private static final String RESET_BACKOFF =

@@ -52,7 +52,7 @@ public final class HealRequestRepository {
       ), mean_duration AS (
         SELECT coalesce(avg(extract(epoch FROM completed - claimed)), 1)::float8 AS seconds
           FROM (SELECT completed, claimed FROM heal_task
-                 WHERE state = 'done' AND claimed IS NOT NULL ORDER BY task_id DESC LIMIT 100) x
+                 WHERE state = 'done' AND claimed IS NOT NULL ORDER BY completed DESC LIMIT 100) x
       ), progress AS (
         SELECT w.*, t.*, mean_duration.seconds, now() AS now,
                CASE WHEN w.status IS NOT NULL THEN w.status

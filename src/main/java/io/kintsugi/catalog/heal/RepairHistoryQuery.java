@@ -42,11 +42,14 @@ public final class RepairHistoryQuery {
 
   private static final String BACKLOG =
       """
-      SELECT cause, count(*), count(owner),
+      SELECT cause, sum(tasks)::bigint,
+             greatest(0, sum(tasks) FILTER (WHERE claimed_until > now()))::bigint,
              (SELECT count(*) FROM heal_task d WHERE d.state = 'done' AND d.cause = t.cause
                  AND d.completed > now() - interval '1 minute'),
-             min(reason) FILTER (WHERE owner IS NULL AND due > now())
-        FROM heal_task t WHERE state = 'open' GROUP BY cause ORDER BY cause
+             min(reason) FILTER (WHERE claimed_until IS NULL AND waits_until > now() AND tasks > 0)
+        FROM (SELECT cause, waits_until, claimed_until, min(reason) AS reason, sum(tasks) AS tasks
+                FROM heal_task_count GROUP BY 1, 2, 3) t
+       GROUP BY cause HAVING sum(tasks) > 0 ORDER BY cause
       """;
 
   private RepairHistoryQuery() {}

@@ -7,6 +7,7 @@ import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.vertx.core.Future;
 
 /// Registers the methods that the journal uses to copy, fence and rebuild the catalog.
 public final class CatalogRecoveryHandlers {
@@ -25,21 +26,40 @@ public final class CatalogRecoveryHandlers {
         CatalogJournalContract.AWAIT_JOURNAL,
         CHECK_FENCE,
         dispatcher.changeLog()::awaitJournalIfAny);
-    var snapshots = new SnapshotRepository(databases.general(), dispatcher.fence());
-    // Checked after the copy, because a snapshot that lacks rows would replace the good journal.
+    var snapshots =
+        new SnapshotRepository(databases.general(), dispatcher.env(), dispatcher.fence());
+    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, CHECK_FENCE, snapshots::create);
+    // Checked after the last row, because a snapshot that lacks rows would replace the good
+    // journal.
     dispatcher.handle(
-        CatalogJournalContract.CREATE_SNAPSHOT,
+        CatalogJournalContract.READ_SNAPSHOT,
         CHECK_FENCE,
         request ->
-            snapshots.create(request).compose(created -> integrity.requireIntact().map(created)));
-    dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, CHECK_FENCE, snapshots::read);
+            snapshots
+                .read(request)
+                .compose(page ->
+                    page.nextAfter() != null
+                        ? Future.succeededFuture(page)
+                        : integrity
+                            .requireIntact()
+                            .map(_ -> {
+                              dispatcher.fence().requireUnfenced();
+                              return page;
+                            })));
     dispatcher.handle(
         CatalogJournalContract.TRUNCATE_CHANGES, CHECK_FENCE, snapshots::truncateChanges);
     // Uses the pool for long queries, because finishing a rebuild reads every shard location.
     var rebuild =
         new CatalogRebuildRepository(
             databases.counts(), dispatcher.fence(), dispatcher.changeLog());
-    dispatcher.handle(CatalogJournalContract.BEGIN_REBUILD, IGNORE_FENCE, rebuild::begin);
+    dispatcher.handle(
+        CatalogJournalContract.BEGIN_REBUILD,
+        IGNORE_FENCE,
+        request -> {
+          dispatcher.fence().requireFenced();
+          snapshots.abandonSnapshot("the catalog is being rebuilt");
+          return rebuild.begin(request);
+        });
     dispatcher.handle(CatalogJournalContract.LOAD_SNAPSHOT, IGNORE_FENCE, snapshots::load);
     dispatcher.handle(CatalogJournalContract.REPLAY_CHANGES, IGNORE_FENCE, rebuild::replay);
     dispatcher.handle(CatalogJournalContract.RESTORE_TABLES, IGNORE_FENCE, rebuild::restoreTables);

@@ -9,14 +9,15 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Creates consistent snapshots of the journaled tables, and loads them during a rebuild.
 public final class SnapshotRepository {
@@ -48,13 +49,7 @@ public final class SnapshotRepository {
 
   private static final int MAX_PAGE_SIZE = 10_000;
 
-  /// Limits the duration of one statement, so that a large table does not trigger the idle timeout.
-  private static final int COPY_BATCH_BLOCKS = 2048;
-
   private static final int DELETE_BATCH_SIZE = 10_000;
-
-  private static final String COUNT_BLOCKS =
-      "SELECT pg_relation_size($1::text::regclass)" + " / current_setting('block_size')::bigint";
 
   /// Deletes from the start of the log, so that the remainder has no gap.
   private static final String DELETE_OLDEST_CHANGES =
@@ -71,87 +66,42 @@ public final class SnapshotRepository {
       """;
 
   private final Database db;
+  private final RuntimeEnvironment env;
   private final CatalogFence fence;
+  private @Nullable SnapshotCursor cursor;
 
-  public SnapshotRepository(Database db, CatalogFence fence) {
+  public SnapshotRepository(Database db, RuntimeEnvironment env, CatalogFence fence) {
     this.db = db;
+    this.env = env;
     this.fence = fence;
   }
 
-  /// Copies the tables under repeatable read, so that the rows match the returned sequence number.
   public Future<SnapshotCreated> create(CreateSnapshot request) {
-    return db.withRepeatableRead()
-        .inTransaction(tx ->
-            Database.run(tx, "TRUNCATE snapshot_row")
-                .compose(_ -> Database.run(tx, "SELECT seq, txid_current() FROM change_sequence"))
-                .compose(rows -> {
-                  long seq = rows.iterator().next().getLong(0);
-                  long snapshotId = rows.iterator().next().getLong(1);
-                  var copied = Future.succeededFuture(0L);
-                  for (var table : TABLES) {
-                    copied = copied.compose(rowCount -> copyTable(tx, table, rowCount));
-                  }
-                  return copied.map(count -> new SnapshotCreated(snapshotId, seq, count));
-                }));
+    abandonSnapshot("another one has replaced it");
+    var opened = new SnapshotCursor(db, env);
+    cursor = opened;
+    return opened.open();
   }
 
-  private static Future<Long> copyTable(SqlConnection tx, String table, long rowCount) {
-    return Database.run(tx, COUNT_BLOCKS, table)
-        .compose(rows -> copyBlocks(tx, table, rowCount, 0, rows.iterator().next().getLong(0)));
-  }
-
-  /// Returns the total number of rows in the snapshot so far.
-  private static Future<Long> copyBlocks(
-      SqlConnection tx, String table, long rowCount, long block, long endBlock) {
-    if (block >= endBlock) {
-      return Future.succeededFuture(rowCount);
+  /// Ends the snapshot that is being read, if any, which releases its tables.
+  void abandonSnapshot(String reason) {
+    if (cursor != null) {
+      cursor.abandon(reason);
     }
-    long next = block + COPY_BATCH_BLOCKS;
-    return Database.run(
-            tx, copyStatement(table), rowCount, "(%d,0)".formatted(block), "(%d,0)".formatted(next))
-        .compose(rows -> copyBlocks(tx, table, rowCount + rows.rowCount(), next, endBlock));
-  }
-
-  private static String copyStatement(String table) {
-    return "INSERT INTO snapshot_row (number, table_name, body)"
-        + " SELECT $1 + row_number() OVER (), '%s', to_jsonb(r) FROM %s r".formatted(table, table)
-        + " WHERE ctid >= $2::text::tid AND ctid < $3::text::tid"
-        + (table.equals("tree_write_intent") ? " AND journaled" : "");
   }
 
   public Future<SnapshotPage> read(ReadSnapshot request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
       throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
-    // The table has no statistics yet, so with LIMIT each page could sort all remaining rows.
-    return db.query(
-            "SELECT number, table_name, body::text FROM snapshot_row WHERE number > $1"
-                + " AND number <= $1::bigint + $2 AND snapshot_id = $3 ORDER BY number",
-            request.after(),
-            request.max() + 1L,
-            request.snapshotId())
-        .map(result -> {
-          var rows = new ArrayList<SnapshotRow>();
-          long bytes = 0;
-          long last = request.after();
-          for (var row : result) {
-            var body = row.getString(2);
-            if (rows.size() == request.max()
-                || (bytes + body.length() > request.maxBytes() && !rows.isEmpty())) {
-              return new SnapshotPage(rows, last);
-            }
-            last = row.getLong(0);
-            bytes += body.length();
-            rows.add(new SnapshotRow(row.getString(1), body));
-          }
-          return new SnapshotPage(rows, null);
-        });
+    if (cursor == null || cursor.id() != request.snapshotId()) {
+      throw SnapshotCursor.abandoned("another one has replaced it, or the catalog has restarted");
+    }
+    return cursor.read(request);
   }
 
   public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
-    return db.inTransaction(tx -> Database.run(tx, "TRUNCATE snapshot_row"))
-        .compose(_ -> deleteChangesUpTo(request.upToSeq()))
-        .map(_ -> new EmptyResponse());
+    return deleteChangesUpTo(request.upToSeq()).map(_ -> new EmptyResponse());
   }
 
   private Future<Void> deleteChangesUpTo(long upToSeq) {

@@ -55,20 +55,22 @@ public final class CatalogJournalContract {
   public static final RpcMethod<AwaitJournal, EmptyResponse> AWAIT_JOURNAL =
       new RpcMethod<>("catalog.call.await-journal.v1", AwaitJournal.class, EmptyResponse.class);
 
-  /// Copies all journaled tables in one transaction and returns the sequence number of that state.
-  /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].
+  /// Opens a consistent view of the journaled tables, in place of the previous one, and returns its
+  /// sequence number. It is closed after its last page, or if it is not read for 30 seconds.
   public static final RpcMethod<CreateSnapshot, SnapshotCreated> CREATE_SNAPSHOT =
       new RpcMethod<>(
-          "catalog.call.create-snapshot.v1",
-          CreateSnapshot.class,
-          SnapshotCreated.class,
-          86_400_000);
+              "catalog.call.create-snapshot.v1", CreateSnapshot.class, SnapshotCreated.class)
+          .local();
 
+  /// Returns the last page only after all others, and after a search for damage in the database,
+  /// which can take hours. Otherwise fails with UNAVAILABLE, and the snapshot cannot be continued.
   public static final RpcMethod<ReadSnapshot, SnapshotPage> READ_SNAPSHOT =
-      new RpcMethod<>("catalog.call.read-snapshot.v1", ReadSnapshot.class, SnapshotPage.class);
+      new RpcMethod<>(
+              "catalog.call.read-snapshot.v1", ReadSnapshot.class, SnapshotPage.class, 86_400_000)
+          .local();
 
-  /// Deletes the staged snapshot and all changes up to a sequence number. The caller must ensure
-  /// that enough origins store a complete snapshot covering those changes.
+  /// Deletes all changes up to a sequence number. The caller must ensure that enough origins store
+  /// a complete snapshot covering those changes.
   public static final RpcMethod<TruncateChanges, EmptyResponse> TRUNCATE_CHANGES =
       new RpcMethod<>(
           "catalog.call.truncate-changes.v1",
@@ -177,10 +179,9 @@ public final class CatalogJournalContract {
 
   public record CreateSnapshot() {}
 
-  public record SnapshotCreated(long snapshotId, long seq, long rows) {}
+  public record SnapshotCreated(long snapshotId, long seq) {}
 
-  /// Reads staged rows. They end early if the database crashed or another snapshot replaced them,
-  /// so the caller must compare their number with [SnapshotCreated#rows].
+  /// Reads the next page. `after` is 0, and then the previous page's `nextAfter`.
   public record ReadSnapshot(long snapshotId, long after, int max, int maxBytes) {}
 
   /// One page of a snapshot. `nextAfter` is null on the last page.

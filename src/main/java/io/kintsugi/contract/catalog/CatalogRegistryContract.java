@@ -131,18 +131,25 @@ public final class CatalogRegistryContract {
       long movedSegments,
       long movedBytes) {}
 
-  /// Finds the data on the source origins that can be neither moved nor restriped.
+  /// Finds the data on the source origins that can be neither moved nor restriped, in one page of
+  /// the segments.
   ///
   /// @param minReplicas the replicas that a Replicated bucket must keep
-  /// @param countBytes also computes the required space, which is slow on large origins
+  /// @param countBytes also computes the required space
+  /// @param after null for the first page
   public record FindDrainObstacles(
       List<String> sourceOriginIds,
       List<CandidateOrigin> candidates,
       int minReplicas,
-      boolean countBytes) {
+      boolean countBytes,
+      @Nullable String after) {
     public FindDrainObstacles {
       sourceOriginIds = List.copyOf(sourceOriginIds);
       candidates = List.copyOf(candidates);
+    }
+
+    public FindDrainObstacles withAfter(@Nullable String newAfter) {
+      return new FindDrainObstacles(sourceOriginIds, candidates, minReplicas, countBytes, newAfter);
     }
 
     public int writableDomains() {
@@ -158,7 +165,9 @@ public final class CatalogRegistryContract {
   /// The result of [FindDrainObstacles].
   ///
   /// @param requiredBytes a lower bound of the space that the drains need; 0 if not counted
-  public record DrainObstacles(List<DrainObstacle> obstacles, long requiredBytes) {
+  /// @param nextAfter null on the last page
+  public record DrainObstacles(
+      List<DrainObstacle> obstacles, long requiredBytes, @Nullable String nextAfter) {
     public DrainObstacles {
       obstacles = List.copyOf(obstacles);
     }

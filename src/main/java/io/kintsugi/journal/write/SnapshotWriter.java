@@ -40,11 +40,9 @@ final class SnapshotWriter {
   private final List<OriginState> origins;
   private long snapshotId;
   private long seq;
-  private long expectedRows;
-  private long writtenRows;
   private long recordCount;
   private long sizeBytes;
-  private long cursor;
+  private Future<SnapshotPage> nextPage = Future.failedFuture("Not started");
 
   SnapshotWriter(
       RuntimeEnvironment env,
@@ -66,7 +64,7 @@ final class SnapshotWriter {
         .compose(snapshot -> {
           snapshotId = snapshot.snapshotId();
           seq = snapshot.seq();
-          expectedRows = snapshot.rows();
+          nextPage = readPage(0);
           return SequentialFutures.repeat(this::writePage);
         })
         .compose(_ -> writeTrailer())
@@ -79,29 +77,28 @@ final class SnapshotWriter {
         .map(this);
   }
 
-  /// Returns whether another page follows.
-  private Future<Boolean> writePage() {
+  private Future<SnapshotPage> readPage(long after) {
     return env.bus()
         .request(
             CatalogJournalContract.READ_SNAPSHOT,
-            new ReadSnapshot(snapshotId, cursor, MAX_ROWS_PER_RECORD, MAX_RECORD_BYTES))
-        .compose(page -> {
-          var next = page.nextAfter();
-          cursor = next == null ? cursor : next;
-          writtenRows += page.rows().size();
-          return env.compute(() -> toRecord(page))
-              .compose(record -> append(record, false))
-              .map(next != null);
-        });
+            new ReadSnapshot(snapshotId, after, MAX_ROWS_PER_RECORD, MAX_RECORD_BYTES));
+  }
+
+  /// Returns whether another page follows. That one is read meanwhile, which shortens the catalog's
+  /// transaction.
+  private Future<Boolean> writePage() {
+    return nextPage.compose(page -> {
+      var next = page.nextAfter();
+      if (next != null) {
+        nextPage = readPage(next);
+      }
+      return env.compute(() -> toRecord(page))
+          .compose(record -> append(record, false))
+          .map(next != null);
+    });
   }
 
   private Future<?> writeTrailer() {
-    if (writtenRows != expectedRows) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "Cannot complete the journal snapshot: the catalog returned %d of %d rows"
-              .formatted(writtenRows, expectedRows));
-    }
     return append(SnapshotTrailer.of(clusterId, name.instanceId(), seq, recordCount), true);
   }
 

@@ -5,7 +5,6 @@ import io.kintsugi.common.PoolTopology;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
-import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
@@ -17,11 +16,11 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,17 +32,16 @@ final class DrainFeasibilityCheck {
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
-  private Future<Map<String, String>> latestCheck = Future.succeededFuture(Map.of());
+  private final DrainObstacleSearch search;
   private Map<String, String> lastReasons = Map.of();
-  private boolean slow;
 
   DrainFeasibilityCheck(RuntimeEnvironment env, OriginRegistry registry) {
     this.env = env;
     this.registry = registry;
+    search = new DrainObstacleSearch(env);
   }
 
-  /// Returns the reasons by origin id. Concurrent callers share one check, and get the previous
-  /// result if it fails or is slow. After a slow check they no longer wait for the next one.
+  /// Returns the reasons by origin id, or the previous ones if the check fails or is slow.
   Future<Map<String, String>> findBlocked(DrainList drains) {
     var running =
         drains.drains().stream()
@@ -51,37 +49,17 @@ final class DrainFeasibilityCheck {
             .filter(drain -> registry.contains(drain.originId()))
             .toList();
     if (running.isEmpty()) {
+      search.reset();
       lastReasons = Map.of();
       return Future.succeededFuture(lastReasons);
     }
-    if (latestCheck.isComplete()) {
-      long startNanos = env.nanos();
-      latestCheck =
-          check(running)
-              .onSuccess(reasons -> {
-                lastReasons = reasons;
-                slow = env.nanos() - startNanos >= TIMEOUT.toNanos();
-              })
-              .onFailure(cause ->
-                  LOG.info(
-                      "Failed to check drains error={}", KintsugiException.from(cause).text()));
-    }
-    if (slow) {
-      return Future.succeededFuture(lastReasons);
-    }
-    Promise<Map<String, String>> result = Promise.promise();
-    var timeout =
-        env.after(
-            TIMEOUT,
-            () -> {
-              slow = true;
-              result.tryComplete(lastReasons);
-            });
-    latestCheck.onComplete(_ -> {
-      timeout.cancel();
-      result.tryComplete(lastReasons);
-    });
-    return result.future();
+    return check(running)
+        .onSuccess(reasons -> lastReasons = reasons)
+        .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        .otherwise(cause -> {
+          LOG.info("Failed to check drains error={}", KintsugiException.from(cause).text());
+          return lastReasons;
+        });
   }
 
   private Future<Map<String, String>> check(List<Drain> running) {
@@ -102,9 +80,13 @@ final class DrainFeasibilityCheck {
                   running.stream().map(Drain::originId).toList(),
                   candidates,
                   Objects.requireNonNullElse(placement.result().requiredAcks(), 1),
-                  bytesLeft > DrainBlockReason.availableBytes(candidates));
-          return bus.request(CatalogRegistryContract.FIND_DRAIN_OBSTACLES, request)
-              .map(found -> DrainBlockReason.describe(request, found, policies.result()));
+                  bytesLeft > DrainBlockReason.availableBytes(candidates),
+                  null);
+          return search
+              .find(request)
+              .map(findings ->
+                  DrainBlockReason.describe(
+                      findings.request(), findings.found(), policies.result()));
         });
   }
 

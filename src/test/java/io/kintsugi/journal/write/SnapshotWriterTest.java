@@ -45,7 +45,7 @@ class SnapshotWriterTest {
     env.bus()
         .handle(
             CatalogJournalContract.CREATE_SNAPSHOT,
-            _ -> Future.succeededFuture(new SnapshotCreated(1, 1, PAGES)));
+            _ -> Future.succeededFuture(new SnapshotCreated(1, 1)));
     env.bus()
         .handle(
             CatalogJournalContract.READ_SNAPSHOT,
