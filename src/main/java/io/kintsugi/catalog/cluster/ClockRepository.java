@@ -62,7 +62,16 @@ final class ClockRepository {
           shorten("heal_task", "lease_until", "1 minute", "state = 'open'"),
           shorten("tree_verification", "lease_until", "1 minute", "true"),
           shorten("tree_write_intent", "due", "2 minutes", "true"),
-          update("heal_task", "due = now()", "state = 'open' AND due > now() + interval '65 min'"));
+          update("heal_task", "due = now()", "state = 'open' AND due > now() + interval '65 min'"),
+          // The counters may have taken these deadlines for past ones.
+          """
+          DO $$ BEGIN
+            IF EXISTS (SELECT FROM heal_task_count
+                        WHERE greatest(waits_until, claimed_until) > now() + interval '65 min') THEN
+              PERFORM recount_work();
+            END IF;
+          END $$
+          """);
 
   /// Grace periods start again. A verification in the future is forgotten, because it would vouch
   /// for data that is written later. The times of objects and buckets belong to the user and stay.

@@ -8,6 +8,8 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.core.SimulatedTime;
@@ -82,6 +84,20 @@ class ClockRepositoryIT {
     assertThat(catalog.sql("SELECT count(*) FROM coverage")).isZero();
     assertThat(countInFuture("clock_mark", "latest")).isZero();
     assertThat(doubt()).isNull();
+  }
+
+  @Test
+  void healTaskFromTheFutureIsCountedOnce() {
+    catalog.sql(
+        "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy, due)"
+            + " VALUES (gen_random_uuid(), 'scan', 0, 'Background', 1, %s)".formatted(AHEAD));
+    // By the wrong clock, the task was due when it was counted.
+    catalog.sql("UPDATE heal_task_count SET waits_until = NULL");
+    catalog.sql("UPDATE clock_mark SET latest = " + AHEAD);
+
+    correct();
+
+    assertThat(catalog.call(CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue()).due()).isOne();
   }
 
   @Test

@@ -95,7 +95,7 @@ class SnapshotRepositoryIT {
               () -> statement.execute("ALTER TABLE tree_object ADD x int"));
       catalog.awaitLockWaiters(1);
       assertFails(catalog, overtaken, "migration");
-      CatalogFixture.await(migrated);
+      CatalogFixture.await(migrated.map("done"));
 
       assertThat(column(CatalogSnapshots.take(catalog), "garbage_shard", "length")).hasSize(ROWS);
 
