@@ -251,12 +251,29 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
           description: Conditions that restrict the origin's use, independent of its health
+        traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
       required:
         [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
          free_bytes, free_inodes, latency_p50_ms, latency_p99_ms, consecutive_failures, last_check,
          reason, safe_mode_reason, flags]
+      additionalProperties: false
+
+    OriginTraffic:
+      type: object
+      description: The traffic of a remote or limited origin in the current calendar month (UTC).
+      required: [month, requests, downloaded_bytes, uploaded_bytes, background_requests,
+        background_downloaded_bytes, budget_requests, budget_download_bytes]
+      properties:
+        month: {type: string}
+        requests: {type: integer, description: HTTP requests for s3; otherwise reads and writes}
+        downloaded_bytes: {type: integer}
+        uploaded_bytes: {type: integer}
+        background_requests: {type: integer, description: The estimated share of scans and repairs}
+        background_downloaded_bytes: {type: integer}
+        budget_requests: {type: integer, description: 0 for no limit}
+        budget_download_bytes: {type: integer, description: 0 for no limit}
       additionalProperties: false
 
     Origins:
@@ -359,7 +376,7 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -380,6 +397,10 @@ components:
         reserve_bytes: {type: integer}
         weight: {type: number}
         remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
+        bandwidth_limit: {type: integer, description: Bytes per second for scans and repairs; 0 for no limit}
+        monthly_requests: {type: integer, description: 0 for no limit}
+        monthly_download: {type: integer, description: Bytes; 0 for no limit}
+        traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
         warning:
           type: [string, "null"]
@@ -452,6 +473,18 @@ components:
           minimum: -1
         weight: {type: number, minimum: 0}
         remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
+        bandwidth_limit:
+          type: [integer, string]
+          description: Bytes per second for scans and repairs, such as 5MB; 0 for no limit, -1 for the default.
+          minimum: -1
+        monthly_requests:
+          type: integer
+          description: Requests that scans and repairs may use; 0 for no limit, -1 for the default.
+          minimum: -1
+        monthly_download:
+          type: [integer, string]
+          description: Bytes that scans and repairs may read, such as 50GB; 0 for no limit, -1 for the default.
+          minimum: -1
         credentials:
           type: object
           writeOnly: true
@@ -533,6 +566,18 @@ components:
           minimum: -1
         weight: {type: number, minimum: 0}
         remote: {type: boolean, description: Whether the origin is slow or metered; by default s3 and sftp are}
+        bandwidth_limit:
+          type: [integer, string]
+          description: Bytes per second for scans and repairs, such as 5MB; 0 for no limit, -1 for the default.
+          minimum: -1
+        monthly_requests:
+          type: integer
+          description: Requests that scans and repairs may use; 0 for no limit, -1 for the default.
+          minimum: -1
+        monthly_download:
+          type: [integer, string]
+          description: Bytes that scans and repairs may read, such as 50GB; 0 for no limit, -1 for the default.
+          minimum: -1
         credentials:
           type: object
           writeOnly: true
@@ -618,7 +663,7 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

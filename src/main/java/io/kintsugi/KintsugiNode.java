@@ -752,6 +752,9 @@ public final class KintsugiNode {
               .put("sizeThresholdBytes", origin.sizeThresholdBytes())
               .put("weight", origin.weight())
               .put("remote", origin.remoteOverride())
+              .put("bandwidthBytesPerSecond", origin.limitsOrDefault().bytesPerSecond())
+              .put("monthlyRequests", origin.limitsOrDefault().monthlyRequests())
+              .put("monthlyDownloadBytes", origin.limitsOrDefault().monthlyDownloadBytes())
               .put("role", Objects.toString(origin.role(), null)));
     }
     var access = config.originAccess();

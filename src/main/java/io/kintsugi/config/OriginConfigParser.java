@@ -6,6 +6,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.origin.TrafficLimits;
 import io.kintsugi.web.DurationFormat;
 import io.kintsugi.web.SizeFormat;
 import java.nio.file.InvalidPathException;
@@ -64,6 +65,7 @@ final class OriginConfigParser {
           throw new StartupException(errorPrefix + error);
         });
     requireNonNegative(errorPrefix, "priority", table.priority);
+    requireNonNegative(errorPrefix, "monthly_requests", table.monthlyRequests);
     double cost = Objects.requireNonNullElse(table.costPerGb, 0.0);
     double weight = Objects.requireNonNullElse(table.weight, 1.0);
     if (cost < 0 || weight <= 0) {
@@ -85,6 +87,11 @@ final class OriginConfigParser {
         .sizeThresholdBytes(parseSize(errorPrefix + "size_threshold", table.sizeThreshold))
         .weight(weight)
         .remote(table.remote)
+        .limits(
+            new TrafficLimits(
+                parseSize(errorPrefix + "bandwidth_limit", table.bandwidthLimit),
+                table.monthlyRequests,
+                parseSize(errorPrefix + "monthly_download", table.monthlyDownload)))
         .role(role == OriginRole.SHARDS ? null : role)
         .build();
   }

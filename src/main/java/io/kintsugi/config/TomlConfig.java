@@ -152,6 +152,15 @@ record TomlConfig(
 
     @JsonProperty @Nullable Boolean remote;
 
+    @JsonProperty("bandwidth_limit")
+    @Nullable String bandwidthLimit;
+
+    @JsonProperty("monthly_requests")
+    @Nullable Long monthlyRequests;
+
+    @JsonProperty("monthly_download")
+    @Nullable String monthlyDownload;
+
     /// `shards`, or `files` for an origin that holds plain files of a tree.
     @JsonProperty @Nullable String role;
 

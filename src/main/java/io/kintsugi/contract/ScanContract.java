@@ -78,7 +78,10 @@ public final class ScanContract {
   /// @param ageRatio the highest verification age of any bucket, relative to its maximum
   /// @param bandwidthRatio the read rate that the maximum ages require, relative to what the
   ///   bandwidth limit and the scan windows allow; 0 without a limit
-  public record VerificationStatus(double ageRatio, double bandwidthRatio) {}
+  /// @param remoteOldest the earliest time at which a shard on a remote origin was last written or
+  ///   read in full; null if there is none
+  public record VerificationStatus(
+      double ageRatio, double bandwidthRatio, @Nullable Instant remoteOldest) {}
 
   /// A batch of checked objects.
   ///

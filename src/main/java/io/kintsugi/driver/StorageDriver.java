@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -129,6 +130,32 @@ public interface StorageDriver extends AutoCloseable {
   ///   objects, operations fail with [DriverError.Misconfigured]
   /// @param deniedModeBits the permissions that new files and directories never get
   default void restrict(RootCheck check, int deniedModeBits) {}
+
+  /// Receives the traffic of a driver, on any thread.
+  interface TrafficListener {
+    void onTraffic(long requests, long downloadedBytes, long uploadedBytes);
+  }
+
+  /// Reports every request to the listener. Returns false if the driver cannot.
+  default boolean reportTrafficTo(TrafficListener listener) {
+    return false;
+  }
+
+  /// Returns the listing of an object store, or null if the backend has real directories.
+  default @Nullable FlatListing flatListing() {
+    return null;
+  }
+
+  /// Lists files across directories, with the checksums that the backend has stored for them.
+  interface FlatListing {
+    /// Lists the files anywhere below a directory with one request. [Entry#name] is the whole path.
+    ///
+    /// @param after the path to start after
+    Page listBelow(String directory, String after) throws DriverException;
+
+    /// Reports the path and [Entry#tag] of each written file, before its write returns.
+    void reportWritesTo(BiConsumer<String, String> listener);
+  }
 
   /// Sets how a driver reads a private key whenever it connects. Call before the first operation.
   default void readKeysWith(SecretFileReader reader) {}
@@ -298,6 +325,19 @@ public interface StorageDriver extends AutoCloseable {
 
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
+
+  /// Returns whether a directory exists. The result is unspecified if a file has its name.
+  default boolean hasDirectory(String directory) throws DriverException {
+    try {
+      sizeOf(directory);
+      return true;
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return false;
+      }
+      throw e;
+    }
+  }
 
   /// Makes a file's content durable, regardless of which process wrote it.
   void flushFile(String name) throws DriverException;

@@ -91,6 +91,11 @@ final class CompactionScheduler {
 
   /// Never fails, so that a compaction error does not fail the GC pass.
   Future<Void> run(String originId, GcTaskContext context) {
+    return run(originId, context, examineAll);
+  }
+
+  /// @param allPacks whether to examine all packs, whatever is due for other origins
+  Future<Void> run(String originId, GcTaskContext context, boolean allPacks) {
     int percent = livePercent.getAsInt();
     if (percent == 0) {
       return Future.succeededFuture();
@@ -100,7 +105,7 @@ final class CompactionScheduler {
     }
     int threshold = underPressure ? Math.max(percent, PRESSURE_LIVE_PERCENT) : percent;
     return compactor(originId)
-        .run(context, threshold, examineAll)
+        .run(context, threshold, allPacks)
         .recover(cause -> {
           passError = originId + ": " + KintsugiException.from(cause).text();
           LOG.info(

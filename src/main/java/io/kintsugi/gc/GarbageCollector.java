@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -65,6 +66,12 @@ final class GarbageCollector {
   /// Stretches the period of an idle node that has no garbage waiting.
   private static final int IDLE_PERIODS = 10;
 
+  /// An origin that bills requests is listed once a day by default.
+  private static final int PERIODS_PER_BILLED_INVENTORY = 1440;
+
+  /// Keeps restarts and moves of the lease from costing a listing each.
+  private static final int PERIODS_BEFORE_BILLED_INVENTORY = 60;
+
   private final LeaseTerm env;
   private final GcThrottle throttle;
   private final Duration period;
@@ -84,6 +91,9 @@ final class GarbageCollector {
   private boolean inventoryDue;
   private boolean activeSinceInventory = true;
   private boolean garbageWaiting = true;
+
+  private long nextBilledInventoryNanos;
+  private boolean billedInventoryDue;
   private boolean safeModeCheckScheduled;
 
   private record FailureStreak(int count, String reason) {}
@@ -98,6 +108,7 @@ final class GarbageCollector {
     job = new PeriodicJob(env, TaskKind.GC, () -> runPass(null, false));
     pressureEndNanos = env.nanos();
     nextInventoryNanos = env.nanos();
+    nextBilledInventoryNanos = env.nanos() + PERIODS_BEFORE_BILLED_INVENTORY * period.toNanos();
   }
 
   /// Completes after the stored safe-mode states have been sent to the origins.
@@ -204,6 +215,13 @@ final class GarbageCollector {
       activeSinceInventory = !job.isNodeIdle();
       nextInventoryNanos = env.nanos() + PERIODS_PER_INVENTORY * period.toNanos();
     }
+    billedInventoryDue =
+        manual
+            || (inventoryDue && isUnderPressure())
+            || env.nanos() - nextBilledInventoryNanos >= 0;
+    if (billedInventoryDue) {
+      nextBilledInventoryNanos = env.nanos() + PERIODS_PER_BILLED_INVENTORY * period.toNanos();
+    }
     return retireSegments(epoch, MAX_RETIRE_PAGES)
         .compose(_ -> loadSnapshot())
         .compose(snapshot -> collectOrigins(snapshot, epoch, confirmedOriginId));
@@ -260,6 +278,7 @@ final class GarbageCollector {
           tasks.add(
               collectOrigin(
                   id,
+                  Objects.requireNonNull(snapshot.origins().get(id)).billsRequests(),
                   new GcTaskContext(
                       env, incarnation, epoch, this::shouldContinue, this::isUnderPressure)));
         }
@@ -280,12 +299,15 @@ final class GarbageCollector {
   }
 
   /// Never fails, so that one origin does not affect the others.
-  private Future<Void> collectOrigin(String id, GcTaskContext context) {
+  private Future<Void> collectOrigin(String id, boolean billsRequests, GcTaskContext context) {
     states.put(id, "running");
     var task =
         new OriginGcTask(env, throttle, id, context, pack -> compaction.onRecordReleased(id, pack));
-    return task.run(inventoryDue)
-        .compose(_ -> compaction.run(id, context))
+    return task.run(billsRequests ? billedInventoryDue : inventoryDue)
+        .compose(_ ->
+            billsRequests
+                ? compaction.run(id, context, billedInventoryDue)
+                : compaction.run(id, context))
         .transform(result -> {
           if (task.freedFiles() > 0) {
             LOG.info(

@@ -514,7 +514,7 @@ final class JournalCoordinator {
 
   /// Replicates changes for which no caller requests a sync.
   void onChangesCommitted() {
-    if (consistency.isConsistent()) {
+    if (consistency.isConsistent() && !replicator.isGathering()) {
       replicator.sync().compose(_ -> maintenance.announceWriters()).onFailure(this::onSyncFailure);
     }
   }

@@ -32,6 +32,8 @@ import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.write.JournalPlacementPolicy;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,6 +48,9 @@ import org.slf4j.LoggerFactory;
 public final class PoolMembershipStore {
   private static final Logger LOG = LoggerFactory.getLogger(PoolMembershipStore.class);
 
+  /// How long the file on an origin that bills requests is assumed to be as it was left.
+  private static final Duration BILLED_RECHECK_INTERVAL = Duration.ofHours(6);
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
 
@@ -54,6 +59,13 @@ public final class PoolMembershipStore {
 
   /// The write that waits for the running one, by origin id. Later requests join it.
   private final Map<String, QueuedWrite> queuedWrites = new HashMap<>();
+
+  /// What the origins that bill requests were last known to store, by origin id.
+  private final Map<String, KnownCopy> knownCopies = new HashMap<>();
+
+  private final Map<String, Instant> refusingUntil = new HashMap<>();
+
+  private record KnownCopy(PoolMembership membership, String incarnation, Instant expires) {}
 
   private record QueuedWrite(
       PoolMembership membership, long minSeq, Promise<EmptyResponse> written) {}
@@ -152,11 +164,14 @@ public final class PoolMembershipStore {
             Future.all(
                 list.origins().stream()
                     .filter(origin -> origin.online() && !origin.stalled())
+                    .filter(origin -> !origin.billsRequests() || !isRefusing(origin))
                     .map(origin ->
-                        enqueue(membership, minSeq, origin.id())
+                        enqueue(membership, minSeq, origin)
                             .otherwise(cause -> {
                               LOG.debug(
                                   "Membership file not written origin={}", origin.id(), cause);
+                              refusingUntil.put(
+                                  origin.id(), env.monotonicNow().plus(BILLED_RECHECK_INTERVAL));
                               if (origin.writable()) {
                                 onError.accept(
                                     "Cannot write the membership file on %s: %s"
@@ -169,7 +184,15 @@ public final class PoolMembershipStore {
         .mapEmpty();
   }
 
-  private Future<EmptyResponse> enqueue(PoolMembership membership, long minSeq, String originId) {
+  /// Returns whether an origin that is not writable has failed a write lately.
+  private boolean isRefusing(OriginState origin) {
+    return !origin.writable()
+        && env.monotonicNow().isBefore(refusingUntil.getOrDefault(origin.id(), Instant.MIN));
+  }
+
+  private Future<EmptyResponse> enqueue(
+      PoolMembership membership, long minSeq, OriginState origin) {
+    var originId = origin.id();
     var queued = queuedWrites.get(originId);
     var written = queued == null ? Promise.<EmptyResponse>promise() : queued.written();
     queuedWrites.put(originId, new QueuedWrite(membership, minSeq, written));
@@ -179,29 +202,50 @@ public final class PoolMembershipStore {
               originId,
               () -> {
                 var latest = Objects.requireNonNull(queuedWrites.remove(originId));
-                return write(latest.membership(), latest.minSeq(), originId);
+                return write(latest.membership(), latest.minSeq(), origin);
               })
           .onComplete(written);
     }
     return written.future();
   }
 
-  private Future<EmptyResponse> write(PoolMembership membership, long minSeq, String originId) {
+  private Future<EmptyResponse> write(PoolMembership membership, long minSeq, OriginState origin) {
+    var originId = origin.id();
+    var known = knownCopies.get(originId);
+    if (known != null
+        && known.incarnation().equals(origin.incarnation())
+        && env.monotonicNow().isBefore(known.expires())
+        && membership.matches(known.membership(), minSeq)) {
+      return Future.succeededFuture(new EmptyResponse());
+    }
+    knownCopies.remove(originId);
     return env.bus()
         .request(OriginJournalContract.LIST_JOURNAL.at(originId), new ListJournal())
         .compose(files -> {
           var clusterId = files.clusterId();
           var incarnation = files.markerIncarnation();
-          if (clusterId == null
-              || incarnation == null
-              || membership.matches(PoolMembership.decode(files, keys), minSeq)) {
+          if (clusterId == null || incarnation == null) {
+            return Future.succeededFuture(new EmptyResponse());
+          }
+          var stored = PoolMembership.decode(files, keys);
+          if (stored != null && membership.matches(stored, minSeq)) {
+            remember(origin, incarnation, stored);
             return Future.succeededFuture(new EmptyResponse());
           }
           var bytes = InlineBytes.of(membership.encode(clusterId, keys.current()));
           return env.bus()
               .request(
                   OriginJournalContract.WRITE_MEMBERSHIP.at(originId),
-                  new WriteMembership(incarnation, bytes));
+                  new WriteMembership(incarnation, bytes))
+              .onSuccess(_ -> remember(origin, incarnation, membership));
         });
+  }
+
+  private void remember(OriginState origin, String incarnation, PoolMembership stored) {
+    if (origin.billsRequests()) {
+      knownCopies.put(
+          origin.id(),
+          new KnownCopy(stored, incarnation, env.monotonicNow().plus(BILLED_RECHECK_INTERVAL)));
+    }
   }
 }

@@ -320,6 +320,7 @@ final class ConditionCollector {
     for (var origin : origins()) {
       var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
       sink.accept(ConditionGauge.ORIGIN_UP, labels, origin.online() ? 1 : 0);
+      sink.accept(ConditionGauge.ORIGIN_BUDGET_EXHAUSTED, labels, origin.budgetExhausted() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_STALLED, labels, origin.stalled() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_DEVICE_FAILING, labels, origin.deviceFailing() ? 1 : 0);
       collectImpairments(origin, labels, sink);
@@ -516,7 +517,9 @@ final class ConditionCollector {
     }
     var bucketCreationTimes =
         buckets.stream().collect(Collectors.toMap(Bucket::name, Bucket::created));
-    double oldestSeconds = 0;
+    // Periodic deep scans do not read remote origins, so they say nothing about those.
+    var remoteOldest = verification == null ? null : verification.remoteOldest();
+    double oldestSeconds = remoteOldest == null ? 0 : ageSeconds(remoteOldest);
     for (var bucket : report.buckets()) {
       if (bucket.objects() > 0) {
         var created = bucketCreationTimes.getOrDefault(bucket.bucket(), report.computedAt());

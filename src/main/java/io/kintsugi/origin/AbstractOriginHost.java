@@ -58,6 +58,8 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
   public final Future<?> start() {
     var origin = createOrigin(originConfig, driver);
     hostedOrigin = origin;
+    origin.startMeter();
+    ioStats.setMeter(origin.traffic());
     // Restore the override before the first state is published.
     return new HealthOverride(origin.env(), origin)
         .restore()
@@ -76,6 +78,9 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
     bus.handle(
         OriginRegistryContract.GET_IO_COUNTERS.at(id),
         _ -> Future.succeededFuture(ioStats.snapshot()));
+    bus.handle(
+        OriginRegistryContract.GET_TRAFFIC.at(id),
+        _ -> Future.succeededFuture(origin.traffic().report()));
     bus.handle(OriginContract.CHECK_ORIGIN.at(id), _ -> origin.check());
     bus.handle(
         OriginContract.CHECK_STALL.at(id),
@@ -89,10 +94,11 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
 
   @Override
   public Future<?> stop() {
-    if (hostedOrigin != null) {
-      hostedOrigin.close();
+    if (hostedOrigin == null) {
+      return Future.succeededFuture();
     }
-    return Future.succeededFuture();
+    hostedOrigin.close();
+    return hostedOrigin.traffic().sync();
   }
 
   @Override
@@ -104,6 +110,7 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
       var state = hostedOrigin == null ? null : hostedOrigin.state();
       caller.runOnContext(_ -> applied.complete(state));
       if (hostedOrigin != null) {
+        hostedOrigin.traffic().sync();
         hostedOrigin.check();
       }
     });

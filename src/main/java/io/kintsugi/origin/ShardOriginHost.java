@@ -17,6 +17,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Partitions;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.ShardOpened;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.contract.origin.OriginGcContract;
@@ -46,6 +47,7 @@ import io.kintsugi.origin.shard.ShardHandle;
 import io.kintsugi.origin.shard.ShardReader;
 import io.kintsugi.origin.shard.ShardRemover;
 import io.kintsugi.origin.shard.ShardWriter;
+import io.kintsugi.origin.verify.ListedShardVerifier;
 import io.kintsugi.origin.verify.PackVerifier;
 import io.kintsugi.origin.verify.PartitionVerifier;
 import io.kintsugi.origin.verify.ShardVerifier;
@@ -172,12 +174,18 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         READ_RECORDS.at(id),
         request -> {
           origin.requireReadable(request.incarnation());
+          // The batch falls back to single repairs, of which the urgent ones go on.
+          origin.traffic().requireBudget();
           return origin.withCircuitBreaker(
               IoOperationType.READ, () -> PackBatchReader.readAll(origin, request));
         });
     bus.handle(
         OriginContract.ACQUIRE_BANDWIDTH.at(id),
-        request -> origin.throttle().acquire(request.bytes()).map(new EmptyResponse()));
+        request ->
+            origin
+                .throttle()
+                .acquire(request.bytes(), Boolean.TRUE.equals(request.download()))
+                .map(new EmptyResponse()));
     bus.handle(OriginContract.CHECK_DEVICE.at(id), _ -> origin.checkDevice());
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
@@ -234,12 +242,20 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     }
     origin.requireOwned(request.incarnation());
     origin.requireScannable(request.scanTaskId(), request.depth());
+    var readPermits = origin.throttle().readPermits(request.scanTaskId(), request.throttled());
+    var listings = origin.listings();
+    if (listings != null
+        && request.scanTaskId() != null
+        && request.depth() == VerifyDepth.QUICK
+        && packLocation == null) {
+      return ListedShardVerifier.verify(origin, listings, request, readPermits);
+    }
     return ShardVerifier.verify(
         origin,
         ShardVerifier.parseName(request.name()),
         packLocation,
         request.depth(),
-        origin.throttle().readPermits(request.scanTaskId(), request.throttled()));
+        readPermits);
   }
 
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {

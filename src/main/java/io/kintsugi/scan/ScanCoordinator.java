@@ -4,6 +4,7 @@ import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.Policies;
+import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.AcquireScanBandwidth;
 import io.kintsugi.contract.ScanContract.ScanEnded;
@@ -15,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.ScanWindows;
@@ -27,6 +29,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.scan.plan.RemoteVerificationPlanner;
 import io.kintsugi.scan.plan.SegmentRangePlanner;
 import io.kintsugi.scan.plan.SmartScanPlanner;
 import io.kintsugi.scan.plan.VerificationAgePlanner;
@@ -34,6 +37,7 @@ import io.kintsugi.scan.task.ScanCheckpoint;
 import io.kintsugi.scan.task.ScanSpec;
 import io.kintsugi.scan.task.ScanStateMachine;
 import io.kintsugi.scan.task.ScanTask;
+import io.kintsugi.scan.task.ScanUnit;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,6 +47,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,6 +75,7 @@ final class ScanCoordinator {
   private final ScanUnitLister unitLister;
   private final AutoScanScheduler autoScheduler;
   private final VerificationAgeMonitor ageMonitor;
+  private final RemoteVerificationMonitor remoteMonitor;
   private final DiscoveryEventBuffer discoveries;
   private final Map<String, ScanRun> runs = new LinkedHashMap<>();
 
@@ -88,6 +94,7 @@ final class ScanCoordinator {
     unitLister = new ScanUnitLister(env);
     autoScheduler = new AutoScanScheduler(env, this);
     ageMonitor = new VerificationAgeMonitor(env, autoScheduler::onVerificationDue);
+    remoteMonitor = new RemoteVerificationMonitor(env, autoScheduler::onVerificationDue);
     discoveries = new DiscoveryEventBuffer(env);
     bandwidth = new ByteRateLimiter(env, this::limitBytesPerSecond);
     lastCheck = env.clock().instant();
@@ -137,7 +144,8 @@ final class ScanCoordinator {
   }
 
   Future<VerificationStatus> verificationStatus() {
-    var status = policies == null ? null : ageMonitor.status(policies.scan());
+    var status =
+        policies == null ? null : ageMonitor.status(policies.scan(), remoteMonitor.oldest());
     return status == null
         ? Future.failedFuture(
             KintsugiException.of(
@@ -280,6 +288,7 @@ final class ScanCoordinator {
     }
     if (policies != null) {
       ageMonitor.tick(policies.scan());
+      remoteMonitor.tick(policies.scan());
     }
     discoveries.flush();
     if (adoptionDue) {
@@ -390,11 +399,8 @@ final class ScanCoordinator {
       case SMART ->
           switch (spec.cause()) {
             case VERIFICATION_AGE ->
-                new VerificationAgePlanner(env)
-                    .measure(currentPolicies.scan())
-                    .map(ages ->
-                        ScanStateMachine.startRanked(
-                            checkpoint, VerificationAgePlanner.dueUnits(ages)));
+                planDueUnits(currentPolicies.scan())
+                    .map(units -> ScanStateMachine.startRanked(checkpoint, units));
             case DEVICE_FAILING ->
                 new SmartScanPlanner(env)
                     .planFailingDevices(
@@ -402,6 +408,17 @@ final class ScanCoordinator {
             default -> new SmartScanPlanner(env).plan(spec, checkpoint);
           };
     };
+  }
+
+  /// Data with a maximum age goes before the turn of the remote origins.
+  private Future<List<ScanUnit>> planDueUnits(ScanPolicy policy) {
+    return new VerificationAgePlanner(env)
+        .measure(policy)
+        .map(VerificationAgePlanner::dueUnits)
+        .compose(due ->
+            new RemoteVerificationPlanner(env)
+                .plan(policy)
+                .map(remote -> Stream.concat(due.stream(), remote.units().stream()).toList()));
   }
 
   /// Runs alongside the scan's tasks. After a failure, the next tick tries again.
@@ -573,6 +590,9 @@ final class ScanCoordinator {
     }
     if (run.spec().cause() == ScanSpec.Trigger.VERIFICATION_AGE) {
       ageMonitor.invalidate();
+    }
+    if (run.spec().mode() == ScanMode.DEEP) {
+      remoteMonitor.invalidate();
     }
     var event = new ScanEnded(run.scanId(), status, finalStatus.progress());
     env.bus().publish(ScanContract.SCAN_ENDED, event);

@@ -86,7 +86,7 @@ final class VerificationAgeMonitor {
   }
 
   /// Returns null while the ages are unknown.
-  @Nullable VerificationStatus status(ScanPolicy policy) {
+  @Nullable VerificationStatus status(ScanPolicy policy, @Nullable Instant remoteOldest) {
     if (ages == null) {
       return null;
     }
@@ -100,7 +100,8 @@ final class VerificationAgeMonitor {
             * ScanWindows.openFraction(policy.scanWindows());
     return new VerificationStatus(
         ages.stream().mapToDouble(this::ageRatio).max().orElse(0),
-        allowedRate == 0 ? 0 : requiredRate / allowedRate);
+        allowedRate == 0 ? 0 : requiredRate / allowedRate,
+        remoteOldest);
   }
 
   /// Names the buckets that exceed their maximum age, or returns null.

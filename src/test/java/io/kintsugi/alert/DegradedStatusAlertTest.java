@@ -158,6 +158,7 @@ class DegradedStatusAlertTest {
             OriginState.STALLED, new Case(HealthStatus.DEGRADED, "OriginStalled"),
             OriginState.DISABLED, new Case(HealthStatus.UNKNOWN, "OriginDisabled"),
             OriginState.DEVICE_FAILING, new Case(HealthStatus.HEALTHY, "DeviceFailing"),
+            OriginState.BUDGET_EXHAUSTED, new Case(HealthStatus.HEALTHY, "OriginBudgetExhausted"),
             // A drain needs the operator only if it is blocked, which the healer reports.
             OriginState.DRAINING, new Case(HealthStatus.HEALTHY, null));
     for (var field : OriginState.class.getFields()) {

@@ -15,10 +15,14 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.runtime.BackgroundThrottle;
+import io.kintsugi.origin.runtime.TrafficMeter;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
@@ -58,12 +62,19 @@ class HealSchedulerTimingTest {
       var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), () -> true);
       scheduler = newScheduler;
       for (char disk = 'a'; disk <= 'j'; disk++) {
-        var throttle = new BackgroundThrottle(simulated);
+        var throttle =
+            new BackgroundThrottle(
+                simulated,
+                new TrafficMeter(
+                    simulated,
+                    new OriginConfig.LiveConfig(
+                        OriginDefinition.of("disk-" + disk, OriginKind.LOCAL, Map.of())),
+                    () -> {}));
         throttle.start();
         real.bus()
             .handle(
                 OriginContract.ACQUIRE_BANDWIDTH.at("disk-" + disk),
-                request -> throttle.acquire(request.bytes()).map(new EmptyResponse()));
+                request -> throttle.acquire(request.bytes(), false).map(new EmptyResponse()));
       }
       newScheduler.start();
       return real.bus().registered();

@@ -12,8 +12,13 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.TrafficLimits;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.runtime.BackgroundThrottle;
+import io.kintsugi.origin.runtime.TrafficMeter;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.SimulationVerticle;
 import io.kintsugi.testing.StoredSegment;
@@ -25,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -49,15 +55,25 @@ class HealSimulationTest {
     vertx.deployVerticle(simulation).await();
     services.origins.readDelay =
         (originId, _, throttled, bytes) ->
-            throttled && bytes > 0 ? throttleOf(originId).acquire(bytes) : Future.succeededFuture();
+            throttled && bytes > 0
+                ? throttleOf(originId).acquire(bytes, false)
+                : Future.succeededFuture();
     simulation.run(env -> {
       for (var id : services.origins.ids()) {
-        throttles.put(id, new BackgroundThrottle(env));
+        throttles.put(
+            id,
+            new BackgroundThrottle(
+                env,
+                new TrafficMeter(
+                    env,
+                    new OriginConfig.LiveConfig(
+                        OriginDefinition.of(id, OriginKind.LOCAL, Map.of())),
+                    () -> {})));
         throttleOf(id).start();
         env.bus()
             .handle(
                 OriginContract.ACQUIRE_BANDWIDTH.at(id),
-                request -> throttleOf(id).acquire(request.bytes()).map(new EmptyResponse()));
+                request -> throttleOf(id).acquire(request.bytes(), false).map(new EmptyResponse()));
       }
     });
   }
@@ -137,6 +153,43 @@ class HealSimulationTest {
     assertThat(services.catalog.moves).hasSizeLessThan(heals);
     simulation.advance(Duration.ofMillis(idealMillis / 10));
     assertThat(outcomes()).hasSize(heals).containsOnly(HealOutcome.HEALED);
+  }
+
+  @Test
+  void originsOwnLimitAppliesWhileClientsAreIdle() throws Exception {
+    var limited =
+        OriginDefinition.of("disk-a", OriginKind.LOCAL, Map.of()).toBuilder()
+            .limits(new TrafficLimits(1_000_000L, null, null))
+            .build();
+    simulation.run(env ->
+        throttles.put(
+            "disk-a",
+            new BackgroundThrottle(
+                env, new TrafficMeter(env, new OriginConfig.LiveConfig(limited), () -> {}))));
+    storeDamaged(1, HealMode.BACKGROUND);
+    setPolicy(8, 300_000, true, false, 10);
+    startNodes(1, false);
+    simulation.advance(Duration.ofMillis(600));
+    assertThat(outcomes()).isEmpty();
+    simulation.advance(Duration.ofMillis(600));
+    assertThat(outcomes()).containsExactly(HealOutcome.HEALED);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, RETRY", "2, HEALED"})
+  void exhaustedBudgetDelaysAHealUnlessNoRedundancyIsLeft(int lostShards, HealOutcome expected)
+      throws Exception {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), 4 * SHARD_BYTES, 1));
+    var lost = IntStream.range(0, lostShards).toArray();
+    for (int index : lost) {
+      services.origins.disk(services.origins.ids().get(index)).files.remove(stored.name(index));
+    }
+    services.origins.disks.values().forEach(disk -> disk.budgetExhausted = true);
+    services.catalog.queueHeal(
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, lost));
+    startNodes(1, false);
+    simulation.advance(Duration.ofMillis(500));
+    assertThat(outcomes()).containsExactly(expected);
   }
 
   @Test

@@ -69,6 +69,8 @@ final class JournalFakeOrigins {
   volatile MarkerState marker = MarkerState.OURS;
 
   final Map<String, InlineBytes> memberships = new ConcurrentHashMap<>();
+  final Map<String, Integer> listings = new ConcurrentHashMap<>();
+  final Map<String, Integer> appends = new ConcurrentHashMap<>();
   final AtomicInteger membershipWrites = new AtomicInteger();
 
   /// Whether snapshots are damaged as they are written, leaving their trailer intact.
@@ -230,6 +232,7 @@ final class JournalFakeOrigins {
   }
 
   private JournalFiles list(String id) {
+    listings.merge(id, 1, Integer::sum);
     var files = files(id);
     return new JournalFiles(
         files.isEmpty() && !initialized ? null : clusterId,
@@ -254,6 +257,7 @@ final class JournalFakeOrigins {
 
   /// Like a real origin, a full one keeps a partial write.
   private Future<JournalAppended> append(String id, AppendJournal request) {
+    appends.merge(id, 1, Integer::sum);
     var files = files(id);
     var before = files.getOrDefault(request.name(), new byte[0]);
     boolean exists = request.offset() == 0 && files.containsKey(request.name());

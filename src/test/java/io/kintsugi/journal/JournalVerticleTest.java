@@ -15,6 +15,8 @@ import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.StoreFounded;
 import io.kintsugi.contract.JournalContract.SyncJournal;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.model.TaskKind;
@@ -63,6 +65,7 @@ class JournalVerticleTest {
   private static final String CLUSTER = "c".repeat(32);
   private static final String NEW_CLUSTER = "d".repeat(32);
   private static final int DISKS = 8;
+  private static final String REMOTE = "disk-8";
   private static final String FIFTEENTH = "000000000000000f";
 
   @TempDir private Path directory;
@@ -184,6 +187,93 @@ class JournalVerticleTest {
     catalog.commitChanges(1);
     sync();
     assertThat(disks.withJournal()).hasSize(3).contains("disk-7", "disk-8");
+  }
+
+  private void commitWitnessed() {
+    catalog.commitChanges(1);
+    bus.request(JournalContract.SYNC, SyncJournal.WITNESSED).await();
+  }
+
+  /// Rebuilds an empty catalog while only the remote origin is left.
+  private void assertRebuildsFromRemoteOriginAlone(long lastSeq) {
+    stop();
+    catalog.reset(NEW_CLUSTER);
+    IntStream.range(1, DISKS).forEach(i -> disks.down.add("disk-" + i));
+    start();
+    assertThat(rebuild(new StartRebuild(false, true, false)).error()).isNull();
+    assertThat(Objects.requireNonNull(view().rebuild()).sources()).containsExactly(REMOTE);
+    assertThat(
+            bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+                .await()
+                .seq())
+        .isEqualTo(lastSeq);
+  }
+
+  @Test
+  void remoteOriginReceivesBatchesInOneFileAndRestoresTheCatalogAlone() {
+    disks.nonAppendable.add(REMOTE);
+    maintenanceMillis = 3_600_000;
+    startPool(1);
+    for (int batch = 0; batch < 3; batch++) {
+      for (int i = 0; i < 9; i++) {
+        catalog.commitChanges(1);
+        sync();
+      }
+      commitWitnessed();
+    }
+    assertThat(view().origins()).doesNotContain(REMOTE);
+    assertThat(disks.appends).hasEntrySatisfying(REMOTE, n -> assertThat(n).isBetween(3, 4));
+    assertThat(disks.files(REMOTE)).hasSize(1);
+    assertRebuildsFromRemoteOriginAlone(31);
+  }
+
+  @Test
+  void remoteOriginThatMissedPrunedChangesCatchesUpFromASnapshot() {
+    disks.nonAppendable.add(REMOTE);
+    disks.down.add(REMOTE);
+    snapshotBytes = 1;
+    startPool(1);
+    while (bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+            .await()
+            .firstRetainedSeq()
+        <= 1) {
+      catalog.commitChanges(1);
+      sync();
+      vertx.timer(10, TimeUnit.MILLISECONDS).await();
+    }
+    snapshotBytes = Long.MAX_VALUE;
+    restart();
+    disks.down.clear();
+    commitWitnessed();
+    assertRebuildsFromRemoteOriginAlone(view().durableSeq());
+  }
+
+  @Test
+  void idleJournalLeavesARemoteOriginAlone() {
+    disks.nonAppendable.add(REMOTE);
+    startPool(1);
+    commitWitnessed();
+    awaitCondition(() -> disks.listings.getOrDefault("disk-1", 0) > 30);
+    int remoteListings = disks.listings.getOrDefault(REMOTE, 0);
+    int remoteAppends = disks.appends.getOrDefault(REMOTE, 0);
+    awaitCondition(() -> disks.listings.getOrDefault("disk-1", 0) > 60);
+    assertThat(disks.listings).containsEntry(REMOTE, remoteListings);
+    assertThat(disks.appends).containsEntry(REMOTE, remoteAppends);
+  }
+
+  @Test
+  void remoteOriginHoldsARegularCopyOnlyWhileLocalOnesAreTooFew() {
+    disks.nonAppendable.add(REMOTE);
+    startPool(1);
+    IntStream.range(3, DISKS).forEach(i -> disks.down.add("disk-" + i));
+    catalog.commitChanges(1);
+    sync();
+    assertThat(view().origins()).contains(REMOTE);
+
+    disks.down.clear();
+    catalog.commitChanges(1);
+    sync();
+    assertThat(view().origins()).hasSize(3).doesNotContain(REMOTE);
   }
 
   @Test

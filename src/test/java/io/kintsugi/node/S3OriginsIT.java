@@ -3,6 +3,7 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.driver.ExternalS3Server;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +16,9 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 
 /// Tests a node with six local and two S3 origins (B1).
@@ -97,6 +101,7 @@ class S3OriginsIT {
       assertThat(shardsOnS3()).hasSizeGreaterThanOrEqualTo(2 * OBJECTS);
       assertAllReadable(store);
       assertThat(node.rest().deepScanIssues()).isEmpty();
+      assertExhaustedBudgetStopsScansButNotClients(store);
 
       var lost = shardsOnS3().stream().limit(3).toList();
       for (var shard : lost) {
@@ -107,9 +112,64 @@ class S3OriginsIT {
           .atMost(Duration.ofSeconds(60))
           .untilAsserted(() -> assertThat(node.rest().deepScanIssues()).isEmpty());
       assertThat(shardsOnS3()).hasSizeGreaterThanOrEqualTo(2 * OBJECTS);
+      assertNormalScanOnlyListsAndFindsAnOverwrite();
       assertAllReadable(store);
     }
-    assertThat(node.logTail()).doesNotContain("Signature=", ExternalS3Server.SECRET_KEY + "/");
+    assertThat(node.logTail())
+        .doesNotContain("Signature=", ExternalS3Server.SECRET_KEY + "/", "Failed to plan remote");
+  }
+
+  private static JsonNode scan(String mode) throws Exception {
+    return node.rest().awaitScan(node.rest().startScan(mode));
+  }
+
+  private static long backgroundTraffic(String field) throws Exception {
+    long total = 0;
+    for (var origin : node.rest().get("/api/v1/origins").path("origins")) {
+      total += origin.path("traffic").path("background_" + field).asLong();
+    }
+    return total;
+  }
+
+  private static void assertNormalScanOnlyListsAndFindsAnOverwrite() throws Exception {
+    long requests = backgroundTraffic("requests");
+    long bytes = backgroundTraffic("downloaded_bytes");
+    assertThat(bytes).as("read by the deep scan").isPositive();
+    assertThat(scan("Normal").path("complete").asBoolean()).isTrue();
+    assertThat(backgroundTraffic("requests") - requests).isBetween(2L, 2L * OBJECTS);
+    assertThat(backgroundTraffic("downloaded_bytes")).isEqualTo(bytes);
+
+    var shard = shardsOnS3().getFirst();
+    var content = Files.readAllBytes(shard);
+    content[content.length / 2] ^= 1;
+    var credentials =
+        StaticCredentialsProvider.create(
+            AwsBasicCredentials.create(ExternalS3Server.ACCESS_KEY, ExternalS3Server.SECRET_KEY));
+    try (var cloud = new NodeS3Client(server.endpoint().toString(), credentials)) {
+      cloud
+          .client()
+          .putObject(
+              put ->
+                  put.bucket(ExternalS3Server.BUCKET)
+                      .key(server.bucketDirectory().relativize(shard).toString()),
+              RequestBody.fromBytes(content));
+    }
+    assertThat(scan("Normal").path("issues")).hasSize(1);
+    node.rest().awaitFullRedundancy();
+  }
+
+  private static void assertExhaustedBudgetStopsScansButNotClients(NodeS3Client store)
+      throws Exception {
+    node.rest().patch("/api/v1/origins/cloud-1", "{\"monthly_download\": 1}");
+    await()
+        .untilAsserted(() ->
+            assertThat(node.rest().get("/api/v1/origins/cloud-1").path("flags").toString())
+                .contains("budget-exhausted"));
+    var scan = scan("Deep");
+    assertThat(scan.path("complete").asBoolean()).isFalse();
+    assertThat(scan.path("unreachable_origins").toString()).contains("cloud-1");
+    assertAllReadable(store);
+    node.rest().patch("/api/v1/origins/cloud-1", "{\"monthly_download\": -1}");
   }
 
   @Test

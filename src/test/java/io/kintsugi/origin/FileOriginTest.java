@@ -72,7 +72,8 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class FileOriginTest {
   private static final OriginChange PRIORITY =
-      new OriginChange(null, 7, null, null, null, null, null, null, null, null, null, null, null);
+      new OriginChange(
+          null, 7, null, null, null, null, null, null, null, null, null, null, null, null);
   private static final Instant MODIFIED = Instant.parse("2026-01-02T03:04:05.25Z");
 
   @TempDir Path directory;

@@ -298,7 +298,7 @@ class OriginHealthTest {
   private void enable(boolean enabled) throws Exception {
     var change =
         new OriginChange(
-            null, null, null, enabled, null, null, null, null, null, null, null, null, null);
+            null, null, null, enabled, null, null, null, null, null, null, null, null, null, null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
   }
 

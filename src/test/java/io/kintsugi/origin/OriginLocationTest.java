@@ -67,7 +67,7 @@ class OriginLocationTest {
   private void change(String id, Map<String, String> settings) throws Exception {
     var change =
         new OriginChange(
-            settings, null, null, null, null, null, null, null, null, null, null, null, null);
+            settings, null, null, null, null, null, null, null, null, null, null, null, null, null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
   }
 
@@ -234,6 +234,7 @@ class OriginLocationTest {
             null,
             null,
             new OriginCredentials(Map.of("password", "stored")),
+            null,
             null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", change));
     assertFails(INVALID_REQUEST, "given again", () -> change("nas", Map.of("host", "evil")));
@@ -258,7 +259,8 @@ class OriginLocationTest {
       for (boolean enabled : List.of(false, true)) {
         var change =
             new OriginChange(
-                null, null, null, enabled, null, null, null, null, null, null, null, null, null);
+                null, null, null, enabled, null, null, null, null, null, null, null, null, null,
+                null);
         fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
       }
       return String.valueOf(check(id).reason());

@@ -70,7 +70,7 @@ import org.junit.jupiter.api.io.TempDir;
 class OriginRegistryTest {
   private static final OriginChange NO_CHANGE =
       new OriginChange(
-          null, null, null, null, null, null, null, null, null, null, null, null, null);
+          null, null, null, null, null, null, null, null, null, null, null, null, null, null);
 
   @TempDir Path directory;
   private OriginFixture fixture;
@@ -139,7 +139,8 @@ class OriginRegistryTest {
     create(local("disk-2"));
     change(
         "disk-1",
-        new OriginChange(null, 7, "shelf", null, null, null, null, null, 0.5, 9L, 2.0, null, null));
+        new OriginChange(
+            null, 7, "shelf", null, null, null, null, null, 0.5, 9L, 2.0, null, null, null));
     fixture.stop(first);
     fixture.start();
     assertThat(ids()).containsExactly("disk-1", "disk-2");
@@ -224,7 +225,7 @@ class OriginRegistryTest {
     change(
         "disk-1",
         new OriginChange(
-            null, null, null, null, null, false, null, null, null, null, null, null, null));
+            null, null, null, null, null, false, null, null, null, null, null, null, null, null));
     assertThat(fixture.state("disk-1").writable()).isFalse();
     var placement =
         fixture.request(
@@ -235,7 +236,7 @@ class OriginRegistryTest {
     change(
         "disk-1",
         new OriginChange(
-            null, null, null, null, null, true, null, null, null, null, null, null, null));
+            null, null, null, null, null, true, null, null, null, null, null, null, null, null));
     assertThat(fixture.state("disk-1").writable()).isTrue();
     assertFails(NOT_FOUND, () -> change("unknown-id", NO_CHANGE), "unknown-id");
   }
@@ -247,7 +248,7 @@ class OriginRegistryTest {
     change(
         "disk-1",
         new OriginChange(
-            null, null, null, null, null, null, 0L, 1000L, null, null, null, null, null));
+            null, null, null, null, null, null, 0L, 1000L, null, null, null, null, null, null));
     fixture.request(OriginRegistryContract.LIST_VIEWS, new ListViews());
     var state = fixture.state("disk-1");
     assertThat(state.totalBytes()).isEqualTo(1000);

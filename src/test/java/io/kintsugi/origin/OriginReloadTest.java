@@ -126,7 +126,7 @@ class OriginReloadTest {
     file().origin("disk-1").origin("disk-2").start();
     var change =
         new OriginChange(
-            null, null, null, false, null, null, null, null, null, null, null, null, null);
+            null, null, null, false, null, null, null, null, null, null, null, null, null, null);
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-2", change));
     var before = describeStates();
     file().origin("disk-1").origin("disk-2", "priority", 7).reload();

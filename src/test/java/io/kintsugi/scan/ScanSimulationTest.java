@@ -17,9 +17,13 @@ import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.runtime.BackgroundThrottle;
+import io.kintsugi.origin.runtime.TrafficMeter;
 import io.kintsugi.scan.task.ScanStateMachine;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.SimulationVerticle;
@@ -65,7 +69,19 @@ class ScanSimulationTest {
     services.origins.readDelay =
         (originId, taskId, throttled, _) -> read(originId, taskId, throttled);
     simulation.run(env ->
-        services.origins.ids().forEach(id -> throttles.put(id, new BackgroundThrottle(env))));
+        services
+            .origins
+            .ids()
+            .forEach(id ->
+                throttles.put(
+                    id,
+                    new BackgroundThrottle(
+                        env,
+                        new TrafficMeter(
+                            env,
+                            new OriginConfig.LiveConfig(
+                                OriginDefinition.of(id, OriginKind.LOCAL, Map.of())),
+                            () -> {})))));
   }
 
   @AfterEach

@@ -75,6 +75,8 @@ public final class InMemoryDisk {
     this.id = id;
   }
 
+  public volatile boolean budgetExhausted;
+
   public OriginState state() {
     return new OriginState(
         id,
@@ -95,7 +97,7 @@ public final class InMemoryDisk {
         Instant.EPOCH,
         null,
         null,
-        flags());
+        budgetExhausted ? List.of(OriginState.BUDGET_EXHAUSTED) : flags());
   }
 
   private List<String> flags() {

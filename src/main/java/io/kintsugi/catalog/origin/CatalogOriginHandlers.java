@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogTrafficContract;
 
 /// Registers the methods for origins: identity, owners, definitions, drains and outages.
 public final class CatalogOriginHandlers {
@@ -27,6 +28,11 @@ public final class CatalogOriginHandlers {
     registerIdentities(dispatcher, databases, origins, usage);
     registerRegistry(dispatcher, databases, usage);
     registerOutages(dispatcher, databases);
+    var traffic = new OriginTrafficRepository(databases.general());
+    dispatcher.handle(CatalogTrafficContract.LOAD_TRAFFIC, CHECK_FENCE, traffic::load);
+    dispatcher.handle(CatalogTrafficContract.SAVE_TRAFFIC, CHECK_FENCE, traffic::save);
+    dispatcher.handle(CatalogTrafficContract.SAVE_TAGS, CHECK_FENCE, traffic::saveTags);
+    dispatcher.handle(CatalogTrafficContract.COMPARE_TAGS, CHECK_FENCE, traffic::compareTags);
   }
 
   private static void registerIdentities(

@@ -51,6 +51,8 @@ public final class OriginDefinitionRepository {
           + " f AS (DELETE FROM file_root WHERE origin_id = $1),"
           + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
           + " h AS (DELETE FROM health_override WHERE origin_id = $1),"
+          + " traffic AS (DELETE FROM origin_traffic WHERE origin_id = $1),"
+          + " tags AS (DELETE FROM origin_tag WHERE origin_id = $1),"
           + " i AS (DELETE FROM recorded_origin WHERE origin_id = $1)"
           + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";
 

@@ -30,6 +30,10 @@ public final class CatalogScanHandlers {
         CatalogScanSelectionContract.GET_VERIFICATION_AGE,
         CHECK_FENCE,
         new UnitHistoryRepository(databases.counts())::getVerificationAge);
+    dispatcher.handle(
+        CatalogScanSelectionContract.LIST_OLDEST_SEGMENTS,
+        CHECK_FENCE,
+        new UnitHistoryRepository(databases.counts())::listOldestSegments);
     var ranges = new SegmentRangeRepository(databases.general());
     dispatcher.handle(CatalogScanSelectionContract.DESCRIBE_OBJECTS, CHECK_FENCE, ranges::describe);
     dispatcher.handle(CatalogScanSelectionContract.SPLIT_SEGMENTS, CHECK_FENCE, ranges::split);

@@ -5,9 +5,12 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.AgedSegment;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DueUnit;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetVerificationAge;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListOldestSegments;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.OldestSegments;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistories;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistory;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.VerificationAge;
@@ -95,6 +98,24 @@ public final class UnitHistoryRepository {
            ORDER BY verified LIMIT 5000
           """;
 
+  private static final String OLDEST_SEGMENTS =
+      """
+      SELECT write_id, verified, shard_bytes,
+             ARRAY(SELECT origin_id FROM location l WHERE l.write_id = oldest.write_id),
+             EXISTS (SELECT FROM heal_task t WHERE t.write_id = oldest.write_id AND t.state = 'open')
+        FROM (SELECT s.write_id, s.shard_bytes::bigint,
+                     greatest(s.created, s.verified, c.at, pc.at) AS verified
+                FROM location l JOIN segment s USING (write_id)
+                JOIN origin o ON o.origin_id = l.origin_id AND o.incarnation = l.origin_incarnation
+                LEFT JOIN coverage c ON c.partition_id = s.partition_id AND c.origin_id = l.origin_id
+                                    AND l.container IS NULL AND c.depth = 'deep'
+                LEFT JOIN pack_coverage pc ON pc.origin_id = l.origin_id AND pc.pack = l.container
+                                          AND pc.depth = 'deep'
+               WHERE l.origin_id = $1 AND l.state = 'landed' AND s.live
+               ORDER BY 3, 1 LIMIT 2000) oldest
+       ORDER BY verified, write_id
+      """;
+
   private final Database db;
 
   public UnitHistoryRepository(Database db) {
@@ -151,6 +172,21 @@ public final class UnitHistoryRepository {
                   .toList();
           return new VerificationAge(instant(totals, 0), totals.getLong(1), due);
         });
+  }
+
+  public Future<OldestSegments> listOldestSegments(ListOldestSegments request) {
+    return db.query(OLDEST_SEGMENTS, request.originId())
+        .map(rows ->
+            new OldestSegments(
+                SqlRows.map(
+                    rows,
+                    row ->
+                        new AgedSegment(
+                            SqlIds.hex(row.getUUID(0)),
+                            row.getOffsetDateTime(1).toInstant(),
+                            row.getLong(2),
+                            List.of(row.getArrayOfStrings(3)),
+                            row.getBoolean(4)))));
   }
 
   private static @Nullable Instant instant(Row row, int column) {

@@ -18,6 +18,9 @@ final class OriginFieldsHelp implements IModelTransformer {
         domain           shared by origins that can fail together
         priority         lower is preferred; default 100
         remote           true if slow or metered; default: true for s3 and sftp
+        bandwidth_limit  bytes per second for scans and repairs, such as 5MB
+        monthly_requests, monthly_download        their budget; 0 for no limit,
+                                                  -1 for the default
         capacity, reserve_bytes, size_threshold   sizes, such as 500GB
         enabled, read_enabled, write_enabled      true or false
         cost_per_gb, weight                       used by placement strategies

@@ -41,7 +41,46 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
   int list() {
     var data = api().get("/api/v1/origins");
-    return printTable(data, table(data.path("origins")), "No origins.");
+    var traffic = trafficTable(data.path("origins"));
+    if (traffic.isEmpty()) {
+      return printTable(data, table(data.path("origins")), "No origins.");
+    }
+    return root()
+        .print(
+            data,
+            () -> {
+              table(data.path("origins")).print(out(), "");
+              out().println();
+              out().println("Traffic this month; the budgets limit scans and repairs:");
+              traffic.print(out(), "");
+            });
+  }
+
+  private static TextTable trafficTable(Iterable<JsonNode> origins) {
+    var table =
+        new TextTable(
+            "ORIGIN", "REQUESTS", "DOWNLOADED", "UPLOADED", "REQUEST BUDGET", "DOWNLOAD BUDGET");
+    for (var origin : origins) {
+      if (origin.hasNonNull("traffic")) {
+        var traffic = origin.path("traffic");
+        long requestBudget = traffic.path("budget_requests").asLong();
+        long downloadBudget = traffic.path("budget_download_bytes").asLong();
+        table.row(
+            origin.path("id").asText(),
+            traffic.path("requests").asText(),
+            UnitFormat.bytes(traffic.path("downloaded_bytes").asLong()),
+            UnitFormat.bytes(traffic.path("uploaded_bytes").asLong()),
+            requestBudget == 0
+                ? "unlimited"
+                : traffic.path("background_requests").asText() + " of " + requestBudget,
+            downloadBudget == 0
+                ? "unlimited"
+                : UnitFormat.bytes(traffic.path("background_downloaded_bytes").asLong())
+                    + " of "
+                    + UnitFormat.bytes(downloadBudget));
+      }
+    }
+    return table;
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an origin's settings and state.")

@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.TrafficLimits;
 import io.kintsugi.core.Pure;
 
 /// Converts origins and their definitions to and from their stored form.
@@ -52,7 +53,10 @@ public final class StoredOriginMapper {
         origin.sizeThresholdBytes(),
         origin.weight(),
         origin.role() == null ? null : origin.role().label(),
-        origin.remoteOverride());
+        origin.remoteOverride(),
+        origin.limitsOrDefault().bytesPerSecond(),
+        origin.limitsOrDefault().monthlyRequests(),
+        origin.limitsOrDefault().monthlyDownloadBytes());
   }
 
   public static OriginDefinition fromStored(StoredOriginDefinition origin) {
@@ -71,6 +75,10 @@ public final class StoredOriginMapper {
         origin.sizeThresholdBytes(),
         origin.weight(),
         origin.role() == null ? null : LabeledEnum.parse(OriginRole.class, origin.role()),
-        origin.remote());
+        origin.remote(),
+        new TrafficLimits(
+            origin.bandwidthBytesPerSecond(),
+            origin.monthlyRequests(),
+            origin.monthlyDownloadBytes()));
   }
 }

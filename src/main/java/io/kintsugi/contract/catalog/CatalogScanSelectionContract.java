@@ -35,6 +35,34 @@ public final class CatalogScanSelectionContract {
       new RpcMethod<>(
           "catalog.call.describe-objects.v1", DescribeObjects.class, DescribedObjects.class);
 
+  /// Lists the 2,000 segments on an origin that were written or read in full longest ago.
+  public static final RpcMethod<ListOldestSegments, OldestSegments> LIST_OLDEST_SEGMENTS =
+      new RpcMethod<>(
+          "catalog.call.list-oldest-segments.v1",
+          ListOldestSegments.class,
+          OldestSegments.class,
+          600_000);
+
+  public record ListOldestSegments(String originId) {}
+
+  /// A segment and the last time that its shard on the origin was written or read in full.
+  ///
+  /// @param originIds the origins of all its shards
+  /// @param healing whether it has an open heal task
+  public record AgedSegment(
+      String writeId, Instant verified, long shardBytes, List<String> originIds, boolean healing) {
+    public AgedSegment {
+      originIds = List.copyOf(originIds);
+    }
+  }
+
+  /// Ordered by age, oldest first.
+  public record OldestSegments(List<AgedSegment> segments) {
+    public OldestSegments {
+      segments = List.copyOf(segments);
+    }
+  }
+
   /// A sequence of segments: those of `target` by key, or else those written since `since` by time.
   public record SegmentSource(@Nullable Instant since, @Nullable ScanTarget target) {}
 

@@ -194,6 +194,9 @@ public final class OriginContract {
     /// SMART data or kernel error counters indicate that the disk is failing.
     public static final String DEVICE_FAILING = "device-failing";
 
+    /// Scans and repairs have used up this month's [TrafficBudget].
+    public static final String BUDGET_EXHAUSTED = "budget-exhausted";
+
     /// Writes make no progress. The origin gets new shards only if a write has no other choice.
     public static final String STALLED = "stalled";
 
@@ -284,6 +287,11 @@ public final class OriginContract {
       return remoteOverride == null ? kind.isRemoteByDefault() : remoteOverride;
     }
 
+    /// Returns whether each request is assumed to cost money.
+    public boolean billsRequests() {
+      return kind == OriginKind.S3 && remote();
+    }
+
     /// Returns the node whose loss takes this origin with it, or null for a shared origin.
     public @Nullable String attachedNode() {
       return kind.isShared() ? null : node;
@@ -291,6 +299,10 @@ public final class OriginContract {
 
     public boolean deviceFailing() {
       return flags.contains(DEVICE_FAILING);
+    }
+
+    public boolean budgetExhausted() {
+      return flags.contains(BUDGET_EXHAUSTED);
     }
 
     public boolean stalled() {
@@ -616,7 +628,10 @@ public final class OriginContract {
     }
   }
 
-  public record AcquireBandwidth(long bytes) {}
+  /// A transfer of a heal.
+  ///
+  /// @param download whether it reads from the origin, and so uses its budget; null means false
+  public record AcquireBandwidth(long bytes, @Nullable Boolean download) {}
 
   public record ListPacks(String incarnation) {}
 

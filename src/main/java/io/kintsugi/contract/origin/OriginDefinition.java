@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param role `files` for an origin that exposes user files unchanged; `shards` or null for one
 ///   that stores shards
 /// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
+/// @param limits null if all have their default
 public record OriginDefinition(
     String id,
     OriginKind kind,
@@ -32,7 +33,8 @@ public record OriginDefinition(
     @Nullable Long sizeThresholdBytes,
     double weight,
     @Nullable OriginRole role,
-    @Nullable Boolean remoteOverride) {
+    @Nullable Boolean remoteOverride,
+    @Nullable TrafficLimits limits) {
   public static final int DEFAULT_PRIORITY = 100;
 
   /// Leaves space for markers, the journal and heals.
@@ -40,6 +42,11 @@ public record OriginDefinition(
 
   public OriginDefinition {
     settings = Map.copyOf(settings);
+    limits = TrafficLimits.DEFAULT.equals(limits) ? null : limits;
+  }
+
+  public TrafficLimits limitsOrDefault() {
+    return limits == null ? TrafficLimits.DEFAULT : limits;
   }
 
   public boolean holdsFiles() {
@@ -49,6 +56,11 @@ public record OriginDefinition(
   /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
   public boolean remote() {
     return remoteOverride == null ? kind.isRemoteByDefault() : remoteOverride;
+  }
+
+  /// Returns whether each request is assumed to cost money.
+  public boolean billsRequests() {
+    return kind == OriginKind.S3 && remote();
   }
 
   /// Creates a definition with default values.
@@ -67,6 +79,7 @@ public record OriginDefinition(
         0,
         null,
         1,
+        null,
         null,
         null);
   }
@@ -92,7 +105,8 @@ public record OriginDefinition(
         sizeThresholdBytes,
         weight,
         role,
-        remoteOverride);
+        remoteOverride,
+        limits);
   }
 
   public Builder toBuilder() {
@@ -116,6 +130,7 @@ public record OriginDefinition(
     private double weight;
     private @Nullable OriginRole role;
     private @Nullable Boolean remoteOverride;
+    private TrafficLimits limits;
 
     private Builder(OriginDefinition source) {
       id = source.id;
@@ -133,6 +148,7 @@ public record OriginDefinition(
       weight = source.weight;
       role = source.role;
       remoteOverride = source.remoteOverride;
+      limits = source.limitsOrDefault();
     }
 
     public Builder settings(@Nullable Map<String, String> value) {
@@ -203,6 +219,12 @@ public record OriginDefinition(
       return this;
     }
 
+    /// See [TrafficLimits#merge].
+    public Builder limits(@Nullable TrafficLimits change) {
+      limits = change == null ? limits : limits.merge(change);
+      return this;
+    }
+
     public OriginDefinition build() {
       return new OriginDefinition(
           id,
@@ -219,7 +241,8 @@ public record OriginDefinition(
           sizeThresholdBytes,
           weight,
           role,
-          remoteOverride);
+          remoteOverride,
+          limits);
     }
   }
 }

@@ -61,6 +61,18 @@ public final class OriginRegistryContract {
   public static final RpcMethod<GetIoCounters, IoCounters> GET_IO_COUNTERS =
       new RpcMethod<>("origin.call.get-io-counters.v1", GetIoCounters.class, IoCounters.class);
 
+  /// Addressed with `at(originId)`.
+  public static final RpcMethod<GetTraffic, TrafficReport> GET_TRAFFIC =
+      new RpcMethod<>("origin.call.get-traffic.v1", GetTraffic.class, TrafficReport.class, 2_000);
+
+  public record GetTraffic() {}
+
+  /// The traffic of the current month.
+  ///
+  /// @param traffic null for an origin that is neither remote nor limited, and while the stored
+  ///   counts are unknown
+  public record TrafficReport(@Nullable MonthlyTraffic traffic, TrafficBudget budget) {}
+
   public record RestoreOrigins() {}
 
   public record AttachOrigins(List<DefinitionRow> definitions) {
@@ -83,6 +95,7 @@ public final class OriginRegistryContract {
   ///
   /// @param settings entries to set; an empty value removes the entry
   /// @param sizeThresholdBytes -1 removes the threshold
+  /// @param limits see [TrafficLimits#merge]
   /// @param credentials entries to set; an empty value removes the entry
   public record OriginChange(
       @Nullable Map<String, String> settings,
@@ -97,7 +110,8 @@ public final class OriginRegistryContract {
       @Nullable Long sizeThresholdBytes,
       @Nullable Double weight,
       @Nullable OriginCredentials credentials,
-      @Nullable Boolean remote) {
+      @Nullable Boolean remote,
+      @Nullable TrafficLimits limits) {
     public OriginChange {
       settings = settings == null ? null : Map.copyOf(settings);
     }
@@ -115,7 +129,8 @@ public final class OriginRegistryContract {
           .costPerGb(costPerGb)
           .sizeThresholdBytes(sizeThresholdBytes)
           .weight(weight)
-          .remote(remote);
+          .remote(remote)
+          .limits(limits);
     }
   }
 

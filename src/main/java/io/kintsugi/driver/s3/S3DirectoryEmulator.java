@@ -107,13 +107,17 @@ final class S3DirectoryEmulator {
     }
   }
 
-  private boolean exists(String directory) throws DriverException {
-    if (knownDirectories.contains(directory)) {
-      return true;
-    }
+  boolean exists(String directory) throws DriverException {
+    return knownDirectories.contains(directory) || refresh(directory);
+  }
+
+  /// Asks the server whether a directory other than the root exists.
+  boolean refresh(String directory) throws DriverException {
     boolean exists = bucket.hasKeys(directory);
     if (exists) {
       cache(directory);
+    } else {
+      knownDirectories.remove(directory);
     }
     return exists;
   }

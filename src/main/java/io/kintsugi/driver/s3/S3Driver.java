@@ -42,6 +42,7 @@ public final class S3Driver implements StorageDriver {
   private final S3ConditionalWriteProbe probe;
   private final S3UsageTracker usage;
   private final S3ObjectMover mover;
+  private final S3FlatListing flatListing;
 
   public S3Driver(Vertx vertx, S3DriverSettings settings) {
     this(vertx, settings, Clock.systemUTC());
@@ -53,6 +54,18 @@ public final class S3Driver implements StorageDriver {
     probe = new S3ConditionalWriteProbe(bucket);
     usage = new S3UsageTracker(bucket);
     mover = new S3ObjectMover(bucket);
+    flatListing = new S3FlatListing(bucket);
+  }
+
+  @Override
+  public boolean reportTrafficTo(TrafficListener listener) {
+    bucket.client().reportTrafficTo(listener);
+    return true;
+  }
+
+  @Override
+  public FlatListing flatListing() {
+    return flatListing;
   }
 
   /// Describes the server's deviations from S3 that have been detected so far.
@@ -209,7 +222,16 @@ public final class S3Driver implements StorageDriver {
 
   private S3ObjectWriter newWriter(String name, long sizeBytes, WriteMode mode)
       throws DriverException {
-    return new S3ObjectWriter(bucket, name, sizeBytes, mode, usage::recordWrite);
+    return new S3ObjectWriter(
+        bucket,
+        name,
+        sizeBytes,
+        mode,
+        (etag, bytes) -> {
+          usage.recordWrite(bytes);
+          bucket.client().recordUpload(bytes);
+          flatListing.recordWrite(name, etag);
+        });
   }
 
   @Override
@@ -239,6 +261,11 @@ public final class S3Driver implements StorageDriver {
   @Override
   public long sizeOf(String name) throws DriverException {
     return stat(name).sizeBytes();
+  }
+
+  @Override
+  public boolean hasDirectory(String directory) throws DriverException {
+    return directory.isEmpty() ? directories.refreshRoot() != null : directories.refresh(directory);
   }
 
   @Override
@@ -289,6 +316,7 @@ public final class S3Driver implements StorageDriver {
     requireWritable(name);
     var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
     bucket.delete(name, request);
+    usage.recordRemoval();
   }
 
   @Override
@@ -318,7 +346,9 @@ public final class S3Driver implements StorageDriver {
   @Override
   public boolean isWritable(String directory) throws DriverException {
     return !bucket.settings().readOnly()
-        && (directory.isEmpty() ? directories.refreshRoot() != null : bucket.hasKeys(directory));
+        && (directory.isEmpty()
+            ? directories.refreshRoot() != null
+            : directories.exists(directory));
   }
 
   private void requireWritable(String name) throws DriverException {

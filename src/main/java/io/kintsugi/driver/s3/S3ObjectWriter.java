@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongConsumer;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Uploads an object, which appears atomically on flush or, when replacing, on publish. Closing
@@ -35,7 +35,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private final String key;
   private final long sizeBytes;
   private final WriteMode mode;
-  private final LongConsumer onStored;
+  private final ObjLongConsumer<String> onStored;
   private final boolean streamed;
   private final long partBytes;
   private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
@@ -59,9 +59,13 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
     ON_PUBLISH
   }
 
-  /// @param onStored receives the object's size in bytes once it is committed
+  /// @param onStored receives the object's ETag and size in bytes once it is committed
   S3ObjectWriter(
-      S3BucketOperations bucket, String name, long sizeBytes, WriteMode mode, LongConsumer onStored)
+      S3BucketOperations bucket,
+      String name,
+      long sizeBytes,
+      WriteMode mode,
+      ObjLongConsumer<String> onStored)
       throws DriverException {
     this.bucket = bucket;
     this.name = name;
@@ -244,7 +248,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
       commit();
       finished = true;
       committed = true;
-      onStored.accept(writtenBytes);
+      onStored.accept(etag, writtenBytes);
     } catch (DriverException e) {
       abort();
       throw e;

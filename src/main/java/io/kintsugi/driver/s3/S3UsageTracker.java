@@ -12,10 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Estimates a bucket's usage against its configured quota, since S3 has no API for this. Usage is
-/// the total from an hourly listing plus this process's writes since then.
+/// the total from a listing plus this process's writes since then.
+///
+/// A listing costs one request per thousand objects. It is repeated weekly, or daily after
+/// removals, and hourly only if those may have freed space that is about to be needed.
 final class S3UsageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(S3UsageTracker.class);
-  private static final Duration RECOUNT_INTERVAL = Duration.ofHours(1);
+  private static final double NEARLY_FULL = 0.8;
   private static final Duration MAX_RECOUNT_DURATION = Duration.ofDays(1);
 
   private final S3BucketOperations bucket;
@@ -24,6 +27,7 @@ final class S3UsageTracker {
   private volatile long countedBytes;
   private volatile long countedNanos;
   private volatile boolean counted;
+  private volatile boolean removedSinceCount;
 
   S3UsageTracker(S3BucketOperations bucket) {
     this.bucket = bucket;
@@ -35,11 +39,20 @@ final class S3UsageTracker {
     if (quota == 0) {
       return Space.UNKNOWN;
     }
-    boolean due = !counted || System.nanoTime() - countedNanos > RECOUNT_INTERVAL.toNanos();
+    var interval = recountInterval(countedBytes + writtenBytes.get() >= quota * NEARLY_FULL);
+    boolean due = !counted || System.nanoTime() - countedNanos > interval.toNanos();
     if (due && counting.compareAndSet(false, true)) {
       startRecount();
     }
     return new Space(quota, Math.max(0, quota - countedBytes - writtenBytes.get()), -1);
+  }
+
+  private Duration recountInterval(boolean nearlyFull) {
+    if (removedSinceCount) {
+      return nearlyFull ? Duration.ofHours(1) : Duration.ofDays(1);
+    }
+    // Another program may have made room.
+    return nearlyFull ? Duration.ofDays(1) : Duration.ofDays(7);
   }
 
   /// The listing has its own thread: it can take hours, and parsing would block an event loop.
@@ -49,6 +62,7 @@ final class S3UsageTracker {
   }
 
   private void recount(long writtenBeforeBytes) {
+    removedSinceCount = false;
     try {
       countedBytes = sumObjectSizes();
       writtenBytes.addAndGet(-writtenBeforeBytes);
@@ -78,6 +92,10 @@ final class S3UsageTracker {
       }
       params.put("continuation-token", listing.token());
     }
+  }
+
+  void recordRemoval() {
+    removedSinceCount = true;
   }
 
   void recordWrite(long bytes) {

@@ -62,7 +62,7 @@ final class PackRepairTransfer {
         packLocations.stream().mapToLong(packLocation -> packLocation.sizeBytes()).sum();
     var request = new ReadRecords(items.getFirst().source.incarnation(), packLocations);
     return throttle
-        .acquire(origin, totalBytes)
+        .acquireRead(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
         .otherwise(cause -> {
           LOG.info(

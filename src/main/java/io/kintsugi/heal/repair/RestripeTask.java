@@ -48,6 +48,12 @@ final class RestripeTask {
       return Future.succeededFuture(
           new RepairStep.Retry("too few shards can be read now to restripe the segment"));
     }
+    var overBudget =
+        shards.findBudgetObstacle(
+            shards.observations().stream().map(ShardObservation::index).toList());
+    if (overBudget != null) {
+      return Future.succeededFuture(new RepairStep.Retry(overBudget));
+    }
     if (!hashesVerified) {
       // Restriping computes new checksums, which would hide existing corruption permanently.
       hashesVerified = true;
@@ -68,7 +74,7 @@ final class RestripeTask {
         sources.stream()
             .map(ShardLocation::originId)
             .distinct()
-            .map(origin -> throttle.acquire(origin, segment.shardBytes()))
+            .map(origin -> throttle.acquireRead(origin, segment.shardBytes()))
             .toList();
     var request =
         new RestripeSegment(

@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -150,6 +151,10 @@ public final class SegmentRepair {
     if (++passes > segment.layout().shards() + EXTRA_PASSES) {
       return retryLater("the repair did not finish in " + passes + " passes");
     }
+    var overBudget = shards.findBudgetObstacle(sources);
+    if (overBudget != null) {
+      return retryLater(overBudget);
+    }
     var footerLocator = new FooterLocator(env, keys, segment, shards);
     return footerLocator
         .find(sources)
@@ -203,7 +208,8 @@ public final class SegmentRepair {
             footer,
             segment.shardSha256(),
             hashSources,
-            memory.blocks(),
+            // Long waits for a low bandwidth limit would let the streams time out.
+            isPacedRemotely(sources, destinations) ? 1 : memory.blocks(),
             throttle);
     activeReconstructor = reconstructor;
     emergencyTimer = startEmergencyTimer(reconstructor);
@@ -217,6 +223,12 @@ public final class SegmentRepair {
           return verifyRebuilt(sources, targets, outcome);
         })
         .onComplete(_ -> writeIds.release());
+  }
+
+  private boolean isPacedRemotely(List<Integer> sources, Map<Integer, OriginState> destinations) {
+    return !isUrgent()
+        && Stream.concat(shards.originsOf(sources), destinations.values().stream())
+            .anyMatch(OriginState::remote);
   }
 
   private Future<RepairOutcome> verifyRebuilt(

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Tracks the observed state of a segment's shards during a repair, verifies them on their origins
@@ -111,6 +112,22 @@ final class SegmentShardSet {
 
   OriginRank rank(ShardObservation shard) {
     return OriginRank.of(origins.get(shard.location().originId()));
+  }
+
+  /// Returns why the repair must wait before it downloads these shards, or null if it need not.
+  @Nullable String findBudgetObstacle(Collection<Integer> indexes) {
+    return throttle.isExempt()
+        ? null
+        : originsOf(indexes)
+            .filter(OriginState::budgetExhausted)
+            .map(origin -> "origin " + origin.id() + " has used up its monthly budget")
+            .findFirst()
+            .orElse(null);
+  }
+
+  Stream<OriginState> originsOf(Collection<Integer> indexes) {
+    return indexes.stream()
+        .flatMap(index -> Stream.ofNullable(origins.get(get(index).location().originId())));
   }
 
   List<ShardObservation> copies(int index) {

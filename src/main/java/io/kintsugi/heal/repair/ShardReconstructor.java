@@ -134,9 +134,10 @@ final class ShardReconstructor {
     long bytes = lengths.stream().mapToLong(Integer::longValue).sum();
     var permits =
         Stream.concat(
-                sources.values().stream().map(SourceShardReader::originId),
-                activeTargets().stream().map(target -> target.location().originId()))
-            .map(originId -> throttle.acquire(originId, bytes))
+                sources.values().stream()
+                    .map(source -> throttle.acquireRead(source.originId(), bytes)),
+                activeTargets().stream()
+                    .map(target -> throttle.acquire(target.location().originId(), bytes)))
             .toList();
     Future.all(permits).onSuccess(_ -> readStripes(firstStripe, lengths));
   }

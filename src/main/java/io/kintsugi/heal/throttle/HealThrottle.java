@@ -7,8 +7,7 @@ import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.util.function.BooleanSupplier;
 
-/// Makes one repair or batch wait for its origins' rate while clients are busy, unless it is
-/// exempt.
+/// Makes one repair or batch wait for its origins' rates, unless it is exempt.
 ///
 /// Each origin keeps its own rate, so the heals of all nodes share it without coordination.
 public record HealThrottle(MessageBus bus, ClientLoadMonitor clientLoad, BooleanSupplier exempt) {
@@ -23,14 +22,25 @@ public record HealThrottle(MessageBus bus, ClientLoadMonitor clientLoad, Boolean
     return clientLoad.isBusy() && !isExempt();
   }
 
-  /// Completes when the repair may transfer this many bytes to or from the origin. Never fails: if
-  /// the origin does not respond, the transfer itself reports that.
+  /// Completes when the repair may write this many bytes to the origin. Never fails: if the origin
+  /// does not respond, the transfer itself reports that.
   public Future<Void> acquire(String originId, long bytes) {
-    if (bytes <= 0 || !isActive()) {
+    return acquire(originId, bytes, false);
+  }
+
+  /// Like [#acquire(String, long)] for a read, which also uses the origin's monthly budget.
+  public Future<Void> acquireRead(String originId, long bytes) {
+    return acquire(originId, bytes, true);
+  }
+
+  private Future<Void> acquire(String originId, long bytes, boolean download) {
+    if (bytes <= 0 || isExempt()) {
       return Future.succeededFuture();
     }
-    var request = new AcquireBandwidth(Math.min(bytes, MAX_REQUEST_BYTES));
+    var request = new AcquireBandwidth(Math.min(bytes, MAX_REQUEST_BYTES), download);
     return bus.request(OriginContract.ACQUIRE_BANDWIDTH.at(originId), request)
-        .compose(_ -> acquire(originId, bytes - request.bytes()), _ -> Future.succeededFuture());
+        .compose(
+            _ -> acquire(originId, bytes - request.bytes(), download),
+            _ -> Future.succeededFuture());
   }
 }

@@ -2,12 +2,15 @@ package io.kintsugi.journal.write;
 
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.JournalFileName;
 import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,6 +22,9 @@ import java.util.stream.Collectors;
 /// Detects another process writing journal files to the same origins. A node running on a copy of
 /// this catalog would treat this node's new shards as orphans.
 public final class ConcurrentWriterDetector {
+  /// Far less than the day for which the other node would spare an orphan.
+  private static final Duration BILLED_CHECK_INTERVAL = Duration.ofHours(1);
+
   private final RuntimeEnvironment env;
   private final long instanceId;
 
@@ -28,6 +34,9 @@ public final class ConcurrentWriterDetector {
 
   /// Origins with foreign writes that have not been compared with the catalog yet.
   private final Set<String> unacknowledged = new HashSet<>();
+
+  /// When each origin that bills requests is to be listed again.
+  private final Map<String, Instant> nextChecks = new HashMap<>();
 
   private boolean checking;
 
@@ -46,9 +55,26 @@ public final class ConcurrentWriterDetector {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list ->
-            Future.join(list.origins().stream().map(o -> check(o.id(), changedOrigins)).toList()))
+            Future.join(
+                list.origins().stream()
+                    .filter(this::takeTurn)
+                    .map(o -> check(o.id(), changedOrigins))
+                    .toList()))
         .<Set<String>>map(changedOrigins)
         .onComplete(_ -> checking = false);
+  }
+
+  /// Returns whether to list the origin now, and if so schedules its next turn.
+  private boolean takeTurn(OriginState origin) {
+    if (!origin.billsRequests() || unacknowledged.contains(origin.id())) {
+      return true;
+    }
+    var now = env.monotonicNow();
+    if (now.isBefore(nextChecks.getOrDefault(origin.id(), Instant.MIN))) {
+      return false;
+    }
+    nextChecks.put(origin.id(), now.plus(BILLED_CHECK_INTERVAL));
+    return true;
   }
 
   private Future<?> check(String originId, Set<String> changedOrigins) {

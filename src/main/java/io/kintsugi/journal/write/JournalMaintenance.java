@@ -57,6 +57,7 @@ public final class JournalMaintenance {
   private final KeyRing keys;
   private final JournalReplicator replicator;
   private final PoolMembershipStore membershipStore;
+  private final RemoteJournalCopier remoteCopier;
   private final LocalWitness localWitness;
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
   private final KeyedSerialExecutor membershipLoads = new KeyedSerialExecutor();
@@ -97,6 +98,7 @@ public final class JournalMaintenance {
     this.localWitness = localWitness;
     this.snapshotBytes = snapshotBytes;
     membershipStore = new PoolMembershipStore(env, keys);
+    remoteCopier = new RemoteJournalCopier(env, keys, replicator, witnessInterval);
   }
 
   private record OriginIncarnation(String id, @Nullable String incarnation) {
@@ -126,6 +128,7 @@ public final class JournalMaintenance {
   /// Tracks every origin with journal files, so that its loss is noticed even if it is no longer
   /// written to.
   private void trackReplicas(List<OriginJournal> journals) {
+    remoteCopier.onInventory(journals);
     replicaOrigins =
         journals.stream()
             .filter(journal -> !journal.files().isEmpty())
@@ -137,7 +140,9 @@ public final class JournalMaintenance {
   /// Does whatever maintenance is due. Fails at the end if a file could not be written or pruned.
   public Future<Void> run() {
     return tasks.submit(() -> {
-      originError = null;
+      // A slow upload must not delay the other work, so the next run reports its outcome.
+      originError = remoteCopier.error();
+      remoteCopier.copyIfDue();
       return advanceWitnessSeq()
           .compose(_ -> publishMembership())
           .compose(_ -> listOrigins())
@@ -165,7 +170,7 @@ public final class JournalMaintenance {
   /// origins that fail.
   public Future<Void> updateWitnesses(long seq) {
     witnessSeq = seq;
-    return publishMembership();
+    return Future.all(publishMembership(), remoteCopier.copyNow()).mapEmpty();
   }
 
   /// Completes when the usable origins hold the whole journal: with the target number of copies, or

@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Decides how many copies of the journal to keep and which origins receive them.
 @Pure
@@ -70,8 +71,8 @@ public final class JournalPlacementPolicy {
   }
 
   /// Chooses additional origins in unused failure domains. Prefers those without a recent failure,
-  /// then appendable ones, those on a node or in a zone without a copy, writable and healthy ones,
-  /// and then by priority and free space.
+  /// then local ones, appendable ones, those on a node or in a zone without a copy, writable and
+  /// healthy ones, and then by priority and free space.
   ///
   /// @param failed origins to exclude
   static List<OriginState> choose(
@@ -89,6 +90,7 @@ public final class JournalPlacementPolicy {
     var holders = new ArrayList<>(current);
     var order =
         Comparator.<OriginState, Boolean>comparing(origin -> recentlyFailed.contains(origin.id()))
+            .thenComparing(OriginState::remote)
             .thenComparing(origin -> origin.kind() == NON_APPENDABLE_KIND)
             .thenComparing(origin ->
                 topology.hasGroups()
@@ -116,6 +118,38 @@ public final class JournalPlacementPolicy {
       domains.add(next.get().domain());
     }
     return chosen;
+  }
+
+  /// Returns a remote holder whose place a local origin can take, or null if there is none.
+  ///
+  /// @param available the origins without a recent failure
+  static @Nullable String findReplaceableRemote(List<String> holders, List<OriginState> available) {
+    for (var origin : available) {
+      if (origin.remote() && holders.contains(origin.id())) {
+        var others = new ArrayList<>(holders);
+        others.remove(origin.id());
+        for (var successor : choose(available, others, Set.of(), Set.of(), 1)) {
+          others.add(successor.id());
+          if (!successor.remote()
+              && !isConcentrated(others, available)
+              && isSpread(others, available)) {
+            return origin.id();
+          }
+        }
+      }
+    }
+    return null;
+  }
+
+  /// Returns the remote origins that receive the journal in batches: all that are writable, if the
+  /// regular copies are all local.
+  static List<OriginState> chooseBatched(List<OriginState> origins, int copies) {
+    return choose(origins, List.of(), Set.of(), Set.of(), copies).stream()
+            .anyMatch(OriginState::remote)
+        ? List.of()
+        : origins.stream()
+            .filter(origin -> origin.remote() && isUsable(origin) && origin.writable())
+            .toList();
   }
 
   /// Returns whether several copies are all on one node or in one zone although another is usable.

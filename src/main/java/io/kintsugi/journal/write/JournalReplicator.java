@@ -51,6 +51,9 @@ public final class JournalReplicator {
   /// After a failure, an origin is chosen last for this long.
   private static final Duration FAILURE_PENALTY = Duration.ofSeconds(30);
 
+  /// The least time between appends that nobody waits for, if a replica bills its requests.
+  private static final Duration BILLED_APPEND_INTERVAL = Duration.ofSeconds(10);
+
   private final RuntimeEnvironment env;
   private final ClusterKey key;
   private final long instanceId;
@@ -79,6 +82,7 @@ public final class JournalReplicator {
   private long recopyTargetSeq;
   private long writtenBytes;
   private long fileCounter;
+  private Instant gatherUntil = Instant.MIN;
   private boolean open;
   private boolean busy;
   private boolean retrying;
@@ -113,6 +117,15 @@ public final class JournalReplicator {
   private static KintsugiException stopped() {
     return KintsugiException.of(
         FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped");
+  }
+
+  boolean isOpen() {
+    return open;
+  }
+
+  /// Returns whether changes that nobody waits for should be left to a later round.
+  public boolean isGathering() {
+    return env.monotonicNow().isBefore(gatherUntil);
   }
 
   public long instanceId() {
@@ -334,7 +347,7 @@ public final class JournalReplicator {
         });
   }
 
-  private Future<ChangePage> readChanges(long after) {
+  Future<ChangePage> readChanges(long after) {
     return env.bus()
         .request(
             CatalogJournalContract.READ_CHANGES,
@@ -353,7 +366,7 @@ public final class JournalReplicator {
         });
   }
 
-  private InlineBytes encodeRecord(List<Change> changes) {
+  InlineBytes encodeRecord(List<Change> changes) {
     return InlineBytes.of(
         new JournalRecord(
                 JournalRecord.Kind.CHANGES,
@@ -392,6 +405,10 @@ public final class JournalReplicator {
               .map(_ -> {
                 writers =
                     write.succeeded().stream().map(JournalAppender::originId).sorted().toList();
+                if (list.origins().stream()
+                    .anyMatch(origin -> origin.billsRequests() && writers.contains(origin.id()))) {
+                  gatherUntil = env.monotonicNow().plus(BILLED_APPEND_INTERVAL);
+                }
                 return JournalPlacementPolicy.isSpread(writers, list.origins());
               });
         });
@@ -426,6 +443,11 @@ public final class JournalReplicator {
         origins.stream().filter(origin -> !penalizedUntil.containsKey(origin.id())).toList();
     if (JournalPlacementPolicy.isConcentrated(holders, available)) {
       onAppenderLost(kept.removeLast(), "all replicas are on one node");
+    } else {
+      var remote = JournalPlacementPolicy.findReplaceableRemote(holders, available);
+      if (kept.removeIf(appender -> appender.originId().equals(remote))) {
+        LOG.info("Journal replica moves to a local origin from={}", remote);
+      }
     }
     appenders = kept;
   }

@@ -173,6 +173,15 @@ public final class DriverFactory {
         definition,
         definition.weight() > 0 && definition.weight() <= MAX_WEIGHT,
         "weight must be greater than 0 and at most 1000000");
+    var limits = "bandwidth_limit, monthly_requests and monthly_download";
+    require(
+        definition,
+        !definition.limitsOrDefault().hasNegativeValue(),
+        limits + " must not be negative");
+    require(
+        definition,
+        !definition.holdsFiles() || definition.limits() == null,
+        limits + " apply only to shard origins; limit the rate of the tree instead");
     return normalizePath(definition);
   }
 

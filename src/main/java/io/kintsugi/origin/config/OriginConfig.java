@@ -6,6 +6,8 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.origin.TrafficBudget;
+import io.kintsugi.contract.origin.TrafficLimits;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.InvalidPathException;
@@ -49,6 +51,9 @@ public record OriginConfig(
           "sizeThresholdBytes",
           "weight",
           "remote",
+          "bandwidthBytesPerSecond",
+          "monthlyRequests",
+          "monthlyDownloadBytes",
           "role");
   private static final Set<String> POOL_KEYS =
       Set.of(
@@ -114,6 +119,14 @@ public record OriginConfig(
 
     public boolean remote() {
       return definition.remote();
+    }
+
+    public boolean billsRequests() {
+      return definition.billsRequests();
+    }
+
+    public TrafficBudget budget() {
+      return TrafficBudget.of(definition);
     }
 
     public long reserveBytes() {
@@ -196,6 +209,11 @@ public record OriginConfig(
             .sizeThresholdBytes(entry.getLong("sizeThresholdBytes"))
             .weight(entry.getDouble("weight"))
             .remote(entry.getBoolean("remote"))
+            .limits(
+                new TrafficLimits(
+                    entry.getLong("bandwidthBytesPerSecond"),
+                    entry.getLong("monthlyRequests"),
+                    entry.getLong("monthlyDownloadBytes")))
             .role(role == null ? null : LabeledEnum.parse(OriginRole.class, role))
             .build());
   }

@@ -100,6 +100,12 @@ public final class OriginDefinitionMerger {
     addIfDifferent(names, "size_threshold", a.sizeThresholdBytes(), b.sizeThresholdBytes());
     addIfDifferent(names, "weight", a.weight(), b.weight());
     addIfDifferent(names, "remote", a.remote(), b.remote());
+    var first = a.limitsOrDefault();
+    var second = b.limitsOrDefault();
+    addIfDifferent(names, "bandwidth_limit", first.bytesPerSecond(), second.bytesPerSecond());
+    addIfDifferent(names, "monthly_requests", first.monthlyRequests(), second.monthlyRequests());
+    addIfDifferent(
+        names, "monthly_download", first.monthlyDownloadBytes(), second.monthlyDownloadBytes());
     var settings = new TreeSet<>(a.settings().keySet());
     settings.addAll(b.settings().keySet());
     settings.forEach(

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +23,18 @@ public final class HealthMonitor {
   private static final int MAX_TRANSITIONS = 20;
   private static final double NANOS_PER_MILLI = 1e6;
 
+  /// Stretches the probe interval of an origin that bills requests, to 15 minutes by default.
+  private static final int BILLED_INTERVAL_FACTOR = 30;
+
+  /// Such an origin is rechecked after this fraction of the time that it has been in trouble.
+  private static final int BILLED_RECHECK_DIVISOR = 10;
+
+  private static final Duration MAX_BILLED_RECHECK_INTERVAL = Duration.ofMinutes(5);
+
   private final RuntimeEnvironment env;
   private HealthThresholds thresholds;
   private final Supplier<Duration> interval;
+  private final BooleanSupplier billsRequests;
   private final Runnable probe;
   private final ArrayDeque<HealthError> errors = new ArrayDeque<>();
   private final ArrayDeque<HealthTransition> transitions = new ArrayDeque<>();
@@ -41,17 +51,24 @@ public final class HealthMonitor {
   private long probesFailed;
   private long operationFailures;
   private boolean closed;
+  private boolean lastProbeFailed;
+
+  /// When the origin became unwell or its probes last changed their outcome; null while it is well.
+  private @Nullable Long troubleSinceMillis;
 
   private record ActiveOverride(
       HealthStatus status, Instant until, RuntimeEnvironment.Timer expiryTimer) {}
 
   /// @param interval the time between probes of a healthy origin
+  /// @param billsRequests whether to probe rarely, and to back off during an outage
   /// @param probe starts a probe, whose result is passed to [#recordProbe]
   public HealthMonitor(
       RuntimeEnvironment env,
       HealthThresholds thresholds,
       Supplier<Duration> interval,
+      BooleanSupplier billsRequests,
       Runnable probe) {
+    this.billsRequests = billsRequests;
     this.env = env;
     this.thresholds = thresholds;
     this.interval = interval;
@@ -83,6 +100,10 @@ public final class HealthMonitor {
   boolean recordProbe(@Nullable String failure, long nanos, boolean circuitOpen) {
     var previous = health.status();
     probes++;
+    if (lastProbeFailed != (failure != null)) {
+      lastProbeFailed = failure != null;
+      troubleSinceMillis = null;
+    }
     lastProbe = env.clock().instant();
     lastProbeMillis = nanos / NANOS_PER_MILLI;
     if (failure == null) {
@@ -112,12 +133,27 @@ public final class HealthMonitor {
   }
 
   private void scheduleNextProbe(boolean healthy) {
-    var normalInterval = interval.get();
-    var delay =
-        healthy || thresholds.recheckInterval().compareTo(normalInterval) > 0
-            ? normalInterval
-            : thresholds.recheckInterval();
+    if (healthy) {
+      troubleSinceMillis = null;
+    }
+    var normalInterval =
+        interval.get().multipliedBy(billsRequests.getAsBoolean() ? BILLED_INTERVAL_FACTOR : 1);
+    var delay = healthy ? normalInterval : shorter(normalInterval, nextRecheckInterval());
     scheduleProbe(HealthThresholds.withJitter(delay, env.random().nextDouble()));
+  }
+
+  private Duration nextRecheckInterval() {
+    if (troubleSinceMillis == null) {
+      troubleSinceMillis = nowMillis();
+    }
+    var backoff = Duration.ofMillis((nowMillis() - troubleSinceMillis) / BILLED_RECHECK_DIVISOR);
+    return billsRequests.getAsBoolean() && backoff.compareTo(thresholds.recheckInterval()) > 0
+        ? shorter(backoff, MAX_BILLED_RECHECK_INTERVAL)
+        : thresholds.recheckInterval();
+  }
+
+  private static Duration shorter(Duration a, Duration b) {
+    return a.compareTo(b) < 0 ? a : b;
   }
 
   /// Stops probing, even if a running probe completes later.

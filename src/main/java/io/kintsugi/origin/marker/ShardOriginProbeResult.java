@@ -64,7 +64,7 @@ public record ShardOriginProbeResult(
       var identity = driver.identity();
       var observation = readMarker(driver, markerDecoder);
       boolean hasMarker = observation instanceof Observation.MarkerFound;
-      boolean hasObjects = hasMarker && exists(driver, StoragePaths.OBJECTS);
+      boolean hasObjects = hasMarker && driver.hasDirectory(StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
       return new ShardOriginProbeResult(
           identity, observation, driver.space(), writable, hasObjects, driver.device());
@@ -106,17 +106,5 @@ public record ShardOriginProbeResult(
         .min(Comparator.naturalOrder())
         .map(name -> new Observation.MarkerMissing(RootContent.UNRECOGNIZED, name))
         .orElse(new Observation.MarkerMissing(RootContent.DATA_DIRECTORIES_ONLY));
-  }
-
-  private static boolean exists(StorageDriver driver, String directory) throws DriverException {
-    try {
-      driver.sizeOf(directory);
-      return true;
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return false;
-      }
-      throw e;
-    }
   }
 }

@@ -16,6 +16,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.format.PackName;
 import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardHeader;
@@ -159,6 +160,10 @@ public final class PackStore {
   }
 
   private static List<Pack> listPacks(StorageDriver driver) throws DriverException {
+    var flatListing = driver.flatListing();
+    if (flatListing != null) {
+      return listPacks(flatListing);
+    }
     var packs = new ArrayList<Pack>();
     for (var fileName : listFileNames(driver)) {
       var name = PackName.DIRECTORY + "/" + fileName;
@@ -174,6 +179,23 @@ public final class PackStore {
       }
     }
     packs.sort(Comparator.comparing(Pack::name));
+    return packs;
+  }
+
+  /// Takes the sizes from the listing, so that no request is made per pack.
+  private static List<Pack> listPacks(StorageDriver.FlatListing listing) throws DriverException {
+    var packs = new ArrayList<Pack>();
+    var budget = new OperationBudget(PackName.DIRECTORY);
+    for (@Nullable String after = PackName.DIRECTORY; after != null; ) {
+      var page = listing.listBelow(PackName.DIRECTORY, after);
+      budget.recordResponse(!page.entries().isEmpty());
+      for (var entry : page.entries()) {
+        if (PackName.parse(entry.name()).isPresent()) {
+          packs.add(new Pack(budget.retain(entry.name()), entry.sizeBytes(), false));
+        }
+      }
+      after = page.next();
+    }
     return packs;
   }
 

@@ -41,6 +41,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
 
   final OriginHealthTracker healthTracker;
   final OriginCapabilities capabilities;
+  final TrafficMeter traffic;
   private @Nullable Future<OriginState> pendingCheck;
 
   AbstractOrigin(
@@ -62,7 +63,11 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
     capabilities = new OriginCapabilities(ioExecutor, probeExecutor, breakers);
     var monitor =
         new HealthMonitor(
-            env, thresholds, () -> liveConfig.probeInterval(config.checkInterval()), this::check);
+            env,
+            thresholds,
+            () -> liveConfig.probeInterval(config.checkInterval()),
+            liveConfig::billsRequests,
+            this::check);
     healthTracker =
         new OriginHealthTracker(
             env,
@@ -75,6 +80,16 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
               onStateChanged();
               listener.accept(state());
             });
+    traffic = new TrafficMeter(env, liveConfig, healthTracker::publishState);
+  }
+
+  /// Starts counting. Call before the first operation.
+  public void startMeter() {
+    traffic.start(driver);
+  }
+
+  public TrafficMeter traffic() {
+    return traffic;
   }
 
   public abstract OriginState state();

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// While clients are busy, the scans and heals of all nodes share the heal policy's rate. Reads for
 /// a scan also wait for the scan service, which holds the bandwidth limit of all origins together.
+/// The origin's own limit, which its [TrafficMeter] holds, applies at all times.
 public final class BackgroundThrottle {
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
@@ -33,12 +34,14 @@ public final class BackgroundThrottle {
   private final RuntimeEnvironment env;
   private final ClientLoadMonitor clientLoad;
   private final ByteRateLimiter limiter;
+  private final TrafficMeter traffic;
   private long limitMbps = HealPolicy.DEFAULT_THROTTLE_MBPS;
   private boolean policyLoaded;
   private long unreportedScanBytes;
   private Future<?> lastScanRequest = Future.succeededFuture();
 
-  public BackgroundThrottle(RuntimeEnvironment env) {
+  public BackgroundThrottle(RuntimeEnvironment env, TrafficMeter traffic) {
+    this.traffic = traffic;
     this.env = env;
     clientLoad = new ClientLoadMonitor(env);
     limiter = new ByteRateLimiter(env, this::bytesPerSecond);
@@ -52,8 +55,10 @@ public final class BackgroundThrottle {
   }
 
   /// Completes when the caller may transfer this many bytes to or from the origin. Never fails.
-  public Future<Void> acquire(long bytes) {
-    return limiter.acquire(Math.max(bytes, MIN_COST_BYTES));
+  public Future<Void> acquire(long bytes, boolean download) {
+    return Future.all(
+            limiter.acquire(Math.max(bytes, MIN_COST_BYTES)), traffic.acquire(bytes, download))
+        .mapEmpty();
   }
 
   /// Returns the function that a verification calls with the size of each read. Its result
@@ -62,11 +67,13 @@ public final class BackgroundThrottle {
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
   /// @param throttled whether reads are slowed down while clients are busy
   public LongFunction<Future<Void>> readPermits(@Nullable Long scanTaskId, boolean throttled) {
-    return bytes ->
-        Future.all(
-                scanTaskId == null ? Future.succeededFuture() : acquireForScan(scanTaskId, bytes),
-                throttled ? acquire(bytes) : Future.succeededFuture())
-            .mapEmpty();
+    return bytes -> {
+      traffic.recordOperation(bytes, 0);
+      return Future.all(
+              scanTaskId == null ? Future.succeededFuture() : acquireForScan(scanTaskId, bytes),
+              throttled ? acquire(bytes, true) : Future.succeededFuture())
+          .mapEmpty();
+    };
   }
 
   private Future<?> acquireForScan(long scanTaskId, long bytes) {

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.IoCounters;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
 
 /// Counts the reads, writes, bytes and errors of one origin.
 public final class OriginIoStats {
@@ -12,6 +13,17 @@ public final class OriginIoStats {
   private long bytesRead;
   private long bytesWritten;
   private long errors;
+  private @Nullable TrafficMeter meter;
+
+  public void setMeter(TrafficMeter value) {
+    meter = value;
+  }
+
+  private void recordTraffic(long readBytes, long writtenBytes) {
+    if (meter != null) {
+      meter.recordOperation(readBytes, writtenBytes);
+    }
+  }
 
   public IoCounters snapshot() {
     return new IoCounters(reads, writes, bytesRead, bytesWritten, errors);
@@ -22,6 +34,7 @@ public final class OriginIoStats {
         .onSuccess(_ -> {
           reads++;
           bytesRead += bytes;
+          recordTraffic(bytes, 0);
         })
         .onFailure(this::recordFailure);
   }
@@ -31,6 +44,7 @@ public final class OriginIoStats {
         .onSuccess(_ -> {
           writes++;
           bytesWritten += bytes;
+          recordTraffic(0, bytes);
         })
         .onFailure(this::recordFailure);
   }

@@ -56,6 +56,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final OriginInitializer initializer;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
   private final BackgroundThrottle throttle;
+  private final @Nullable ListingCache listings;
   private final DeviceMonitor deviceMonitor;
   private DirectorySyncBatcher directorySync;
 
@@ -94,13 +95,27 @@ public final class ShardOrigin extends AbstractOrigin {
     this.keys = keys;
     initializer = new OriginInitializer(env, config, liveConfig, keys, driver, probeExecutor);
     directorySync = new DirectorySyncBatcher(this, driver);
-    throttle = new BackgroundThrottle(env);
+    throttle = new BackgroundThrottle(env, traffic);
+    var flatListing = driver.flatListing();
+    listings = flatListing == null ? null : new ListingCache(context, this, flatListing);
     throttle.start();
     deviceMonitor = new DeviceMonitor(context, env, healthTracker::recordDeviceHealth);
   }
 
   public BackgroundThrottle throttle() {
     return throttle;
+  }
+
+  /// Returns the listings with which scans check names and sizes, or null if requests are free.
+  public @Nullable ListingCache listings() {
+    return liveConfig.billsRequests() ? listings : null;
+  }
+
+  /// Call after files were removed or moved.
+  public void invalidateListings() {
+    if (listings != null) {
+      listings.invalidate();
+    }
   }
 
   /// Sets the callback for a change of root, marker or incarnation, which invalidates all open
@@ -280,6 +295,7 @@ public final class ShardOrigin extends AbstractOrigin {
           result.reason());
       directorySync = new DirectorySyncBatcher(this, driver);
       syncEpoch++;
+      invalidateListings();
       backendChangeListener.run();
     }
     if (ownership.incarnation() != null
@@ -327,7 +343,7 @@ public final class ShardOrigin extends AbstractOrigin {
         ownership.markerState(),
         ownership.incarnation(),
         isWritable(),
-        List.of(),
+        traffic.isExhausted() ? List.of(OriginState.BUDGET_EXHAUSTED) : List.of(),
         probe == null ? null : probe.device());
   }
 
@@ -360,14 +376,18 @@ public final class ShardOrigin extends AbstractOrigin {
     }
   }
 
-  /// Fails with UNAVAILABLE if a scan would only wait for another timeout. Other callers may still
-  /// read, which shows when the origin has recovered.
+  /// Fails with UNAVAILABLE if a scan would only wait for another timeout, or exceed the budget.
+  /// Other callers may still read, which shows when the origin has recovered.
   ///
   /// @param scanTaskId null if the caller is not a scan
   public void requireScannable(@Nullable Long scanTaskId, VerifyDepth depth) {
-    if (scanTaskId != null && depth != VerifyDepth.QUICK && healthTracker.areReadsStalled()) {
+    if (scanTaskId == null || depth == VerifyDepth.QUICK) {
+      return;
+    }
+    if (healthTracker.areReadsStalled()) {
       throw unavailable("is skipped because its reads keep timing out");
     }
+    traffic.requireBudget();
   }
 
   public void requireWritable(String incarnation) {

@@ -231,6 +231,7 @@ public final class ShardRemover {
                 return null;
               });
     }
+    done = done.andThen(_ -> origin.invalidateListings());
     var unsynced = new HashSet<String>();
     for (var directory : directories) {
       done = done.compose(_ -> syncDirectory(directory, unsynced));

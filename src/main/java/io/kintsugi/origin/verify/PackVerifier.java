@@ -2,6 +2,7 @@ package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.MonthlyTraffic;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -14,6 +15,7 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.io.DriverErrorMapper;
+import io.kintsugi.origin.runtime.ListingCache;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.vertx.core.Future;
@@ -37,9 +39,10 @@ public final class PackVerifier {
   private long readBytes;
   private int consecutiveUnreadable;
 
-  private PackVerifier(ShardOrigin origin, VerifyRecords request, List<ExpectedShard> records) {
+  private PackVerifier(
+      ShardOrigin origin, VerifyRecords request, VerifyDepth depth, List<ExpectedShard> records) {
     this.origin = origin;
-    this.depth = request.depth();
+    this.depth = depth;
     this.records = records;
     readPermits = origin.throttle().readPermits(request.scanTaskId(), request.throttled());
   }
@@ -49,7 +52,40 @@ public final class PackVerifier {
         request.records().stream().map(record -> toExpectedShard(request.pack(), record)).toList();
     origin.requireOwned(request.incarnation());
     origin.requireScannable(request.scanTaskId(), request.depth());
-    return new PackVerifier(origin, request, records).run(request.pack());
+    var listings = origin.listings();
+    return listings != null && request.scanTaskId() != null && request.depth() == VerifyDepth.QUICK
+        ? listings
+            .lookUp(request.pack(), request.incarnation())
+            .recover(
+                cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
+            .compose(listed -> verifyListed(origin, request, records, listed))
+        : new PackVerifier(origin, request, request.depth(), records).run(request.pack());
+  }
+
+  /// Reads the pack only if its stored checksum has changed.
+  private static Future<RecordFindings> verifyListed(
+      ShardOrigin origin,
+      VerifyRecords request,
+      List<ExpectedShard> records,
+      ListingCache.ListedFiles listed) {
+    var pack = listed.find(request.pack());
+    if (pack != null && pack.changed()) {
+      origin.traffic().requireBudget();
+      return new PackVerifier(origin, request, VerifyDepth.DEEP, records).run(request.pack());
+    }
+    var findings =
+        records.stream()
+            .map(record ->
+                pack == null
+                    ? ShardFindingMapper.notFound(
+                        record.name().path(),
+                        "pack not found: " + request.pack(),
+                        listed.markerVerified())
+                    : ShardFindingMapper.fromSize(
+                        record.name().path(), record.location(), pack.sizeBytes()))
+            .filter(finding -> finding.status() != ShardStatus.HEALTHY)
+            .toList();
+    return Future.succeededFuture(new RecordFindings(findings, listed.markerVerified(), 0));
   }
 
   private static ExpectedShard toExpectedShard(String pack, ExpectedRecord record) {
@@ -87,6 +123,7 @@ public final class PackVerifier {
   }
 
   private Future<Void> verifyContents(String pack) {
+    origin.traffic().charge(MonthlyTraffic.REQUESTS_PER_SHARD, 0);
     return origin
         .runChecked(() -> openPack(pack), lateResult -> origin.closeAsync(lateResult.file()))
         .compose(open -> {

@@ -15,6 +15,7 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.io.IoTask;
+import io.kintsugi.origin.runtime.ListingCache;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -67,18 +68,44 @@ public final class PartitionVerifier {
           keepaliveTimer.cancel();
         });
     keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendKeepalive);
-    listShards()
-        .compose(names ->
-            (request.depth() == VerifyDepth.QUICK ? verifySizes(names) : verifyContents(names))
-                .map(_ -> names.size()))
-        .compose(count ->
-            origin.verifyOwnership().map(markerVerified -> summarize(count, markerVerified)))
+    verify()
         .onSuccess(summary -> {
           appendLine(JsonCodec.encodeToString(summary));
           flush();
           sink.end();
         })
         .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.LIST, cause)));
+  }
+
+  private Future<PartitionSummary> verify() {
+    var listings = origin.listings();
+    // Without a budget, a deeper check has nothing to gain from a listing of its own.
+    if (listings != null
+        && (request.depth() == VerifyDepth.QUICK || origin.traffic().isExhausted())) {
+      return verifyListed(listings);
+    }
+    return listShards()
+        .compose(names ->
+            (request.depth() == VerifyDepth.QUICK ? verifySizes(names) : verifyContents(names))
+                .map(_ -> names.size()))
+        .compose(count ->
+            origin.verifyOwnership().map(markerVerified -> summarize(count, markerVerified)));
+  }
+
+  private Future<PartitionSummary> verifyListed(ListingCache listings) {
+    return listings
+        .lookUp(StoragePaths.partitionPath(request.partition()) + "/", request.incarnation())
+        .compose(listed ->
+            sequentially(
+                    listed.files().size(),
+                    index -> {
+                      var file = listed.files().get(index);
+                      return (request.depth() == VerifyDepth.QUICK
+                              ? ListedShardVerifier.verify(origin, listings, file, readPermits)
+                              : verifyContent(ShardVerifier.parseName(file.name())))
+                          .compose(this::emit);
+                    })
+                .map(_ -> summarize(listed.files().size(), listed.markerVerified())));
   }
 
   private PartitionSummary summarize(long names, boolean markerVerified) {

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.MonthlyTraffic;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
@@ -86,6 +87,7 @@ public final class ShardVerifier {
       @Nullable PackLocation packLocation,
       VerifyDepth depth,
       LongFunction<Future<Void>> readPermits) {
+    origin.traffic().charge(depth == VerifyDepth.QUICK ? 1 : MonthlyTraffic.REQUESTS_PER_SHARD, 0);
     var finding =
         depth == VerifyDepth.QUICK
             ? BadSectorDetector.verifyWithRetry(

@@ -18,6 +18,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.origin.TrafficLimits;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -94,8 +95,10 @@ public final class OriginRegistryResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    return findOrigin(httpRequest.pathParam("id"))
-        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
+    var id = httpRequest.pathParam("id");
+    return findOrigin(id)
+        .compose(view -> OriginTrafficLookup.addTo(PoolJsonMapper.toJson(view), env, id))
+        .map(RestResponse::data);
   }
 
   private Future<RestResponse> stats(RestRequest httpRequest) {
@@ -162,7 +165,11 @@ public final class OriginRegistryResource {
         body.sizeBytes("size_threshold"),
         body.number("weight"),
         readCredentials(body),
-        body.flag("remote"));
+        body.flag("remote"),
+        new TrafficLimits(
+            body.sizeBytes("bandwidth_limit"),
+            body.longValue("monthly_requests"),
+            body.sizeBytes("monthly_download")));
   }
 
   private static Map<String, String> readSettings(JsonFieldReader body, boolean creating) {

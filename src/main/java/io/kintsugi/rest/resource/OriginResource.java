@@ -29,6 +29,8 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for origin status: listing, probing, replacement, outages and safe mode.
@@ -95,7 +97,7 @@ public final class OriginResource {
     var shards = origins();
     var unconfigured = UnconfiguredOriginLookup.list(env);
     return Future.all(shards, files, unconfigured)
-        .map(_ -> {
+        .compose(_ -> {
           var rows = new LinkedHashMap<String, JsonObject>();
           shards.result().forEach(origin -> rows.put(origin.id(), toJson(origin, false)));
           files.result().origins().forEach(origin -> rows.put(origin.id(), toJson(origin, true)));
@@ -103,7 +105,15 @@ public final class OriginResource {
               .result()
               .forEach(origin -> rows.putIfAbsent(origin.id(), PoolJsonMapper.toJson(origin)));
           var origins = new JsonArray(List.copyOf(rows.values()));
-          return RestResponse.data(new JsonObject().put("origins", origins));
+          var traffic =
+              Stream.concat(shards.result().stream(), files.result().origins().stream())
+                  .filter(origin -> origin.remote() || origin.budgetExhausted())
+                  .map(origin ->
+                      OriginTrafficLookup.addTo(
+                          Objects.requireNonNull(rows.get(origin.id())), env, origin.id()))
+                  .toList();
+          return Future.all(traffic)
+              .map(_ -> RestResponse.data(new JsonObject().put("origins", origins)));
         });
   }
 

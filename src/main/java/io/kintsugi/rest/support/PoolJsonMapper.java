@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.origin.TrafficBudget;
 import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.web.DurationFormat;
 import io.vertx.core.json.JsonArray;
@@ -27,6 +28,7 @@ public final class PoolJsonMapper {
 
   public static JsonObject toJson(OriginView view) {
     var definition = view.definition();
+    var budget = TrafficBudget.of(definition);
     var settings = new JsonObject();
     new TreeMap<>(definition.settings()).forEach(settings::put);
     var body =
@@ -36,7 +38,10 @@ public final class PoolJsonMapper {
             .put("credentials", new JsonArray(view.credentials()))
             .put("source", view.source())
             .put("role", role(definition.holdsFiles()))
-            .put("remote", definition.remote());
+            .put("remote", definition.remote())
+            .put("bandwidth_limit", budget.bytesPerSecond())
+            .put("monthly_requests", budget.monthlyRequests())
+            .put("monthly_download", budget.monthlyDownloadBytes());
     backend(view).forEach(field -> body.put(field.getKey(), field.getValue()));
     var drain = view.drain();
     return body.put("drain", drain == null ? null : toJson(drain));

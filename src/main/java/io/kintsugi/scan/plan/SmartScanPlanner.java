@@ -130,17 +130,18 @@ public final class SmartScanPlanner {
                   var names = new ArrayList<>(store.partitions());
                   return listPacks(origin.id())
                       .map(names::addAll)
-                      .compose(_ -> addUnits(spec, origin.id(), names, inventory));
+                      .compose(_ -> addUnits(spec, origin, names, inventory));
                 }))
         .map(inventory);
   }
 
   private Future<?> addUnits(
-      ScanSpec spec, String originId, List<String> names, Inventory inventory) {
+      ScanSpec spec, OriginState origin, List<String> names, Inventory inventory) {
+    var originId = origin.id();
     return env.bus()
         .request(
             CatalogScanSelectionContract.GET_UNIT_HISTORY,
-            new GetUnitHistory(originId, spec.coverageDepth()))
+            new GetUnitHistory(originId, spec.coverageDepth(origin)))
         .onSuccess(response -> {
           var byName = new HashMap<String, UnitHistory>();
           for (var history : response.units()) {

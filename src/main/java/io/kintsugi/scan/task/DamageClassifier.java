@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Classifies shards by comparing their catalog rows with the findings of their origins. A shard
@@ -96,12 +97,12 @@ public final class DamageClassifier {
       SegmentRow row,
       Map<String, OriginState> origins,
       Map<String, OriginFindings> originResults,
-      VerifyDepth depth) {
+      Function<@Nullable OriginState, VerifyDepth> depthOn) {
     var shards = new ArrayList<ShardAssessment>();
     for (var location : row.segment().locations()) {
       var result = originResults.getOrDefault(location.originId(), OriginFindings.NONE);
-      shards.add(
-          classify(row.segment(), location, origins.get(location.originId()), result, depth));
+      var origin = origins.get(location.originId());
+      shards.add(classify(row.segment(), location, origin, result, depthOn.apply(origin)));
     }
     return new SegmentAssessment(row, shards);
   }

@@ -73,7 +73,7 @@ final class OriginPartitionScanTask implements ScanTask {
     reader =
         new PartitionFindingsReader(
             context.env(), context.scanId(), new OriginRef(unit.originId(), incarnation));
-    return reader.read(unit.name(), context.depth(), context.taskId());
+    return reader.read(unit.name(), context.depth(unit.originId()), context.taskId());
   }
 
   private Future<Outcome> report(OriginFindings findings, Instant watermark) {
@@ -93,7 +93,11 @@ final class OriginPartitionScanTask implements ScanTask {
         }
         var shard =
             DamageClassifier.classify(
-                segment, location, origins.get(unit.originId()), findings, context.depth());
+                segment,
+                location,
+                origins.get(unit.originId()),
+                findings,
+                context.depth(unit.originId()));
         corruption.add(unit.originId(), shard.status());
         unreachable += shard.isConclusive() ? 0 : 1;
         if (shard.status().isDamage()) {
@@ -149,7 +153,10 @@ final class OriginPartitionScanTask implements ScanTask {
         .request(
             CatalogScanContract.RECORD_VERIFIED,
             new RecordVerified(
-                unit.name(), List.of(unit.originId()), context.spec().coverageDepth(), watermark));
+                unit.name(),
+                List.of(unit.originId()),
+                context.coverageDepth(unit.originId()),
+                watermark));
   }
 
   @Override

@@ -172,7 +172,7 @@ final class PackInventoryScanTask implements ScanTask {
     int to = Math.min(coveredPacks.size(), from + PACKS_PER_COVERAGE_UPDATE);
     var request =
         new RecordPacksVerified(
-            originId, coveredPacks.subList(from, to), context.spec().coverageDepth(), watermark);
+            originId, coveredPacks.subList(from, to), context.coverageDepth(originId), watermark);
     return context
         .env()
         .bus()

@@ -47,7 +47,10 @@ final class PackScanTask implements ScanTask {
     }
     var request =
         new RecordPacksVerified(
-            unit.originId(), List.of(unit.pack()), context.spec().coverageDepth(), watermark);
+            unit.originId(),
+            List.of(unit.pack()),
+            context.coverageDepth(unit.originId()),
+            watermark);
     return context
         .env()
         .bus()

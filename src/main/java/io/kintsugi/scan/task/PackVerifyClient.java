@@ -73,7 +73,7 @@ final class PackVerifyClient {
       boolean differentPack = !batch.isEmpty() && !isSamePack(batch.getFirst(), next);
       boolean full =
           batch.size() == MAX_REQUEST_RECORDS
-              || (context.depth() != VerifyDepth.QUICK
+              || (context.depth(next.originId()) != VerifyDepth.QUICK
                   && bytes + next.record().sizeBytes() > MAX_REQUEST_BYTES);
       if (!batch.isEmpty() && (differentPack || full)) {
         requests.add(List.copyOf(batch));
@@ -108,7 +108,7 @@ final class PackVerifyClient {
         new VerifyRecords(
             first.pack(),
             first.incarnation(),
-            context.depth(),
+            context.depth(first.originId()),
             context.taskId(),
             true,
             refs.stream().map(RecordRef::record).toList());

@@ -28,6 +28,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Scans one partition (a directory of shard files) across all origins: reads its catalog rows,
@@ -133,7 +134,7 @@ final class PartitionScanTask implements ScanTask {
         readers.put(origin.id(), reader);
         pending.add(
             reader
-                .read(partition, spec.depth(), context.taskId())
+                .read(partition, context.depth(origin.id()), context.taskId())
                 .map(result -> {
                   originResults.put(origin.id(), result);
                   return null;
@@ -197,7 +198,7 @@ final class PartitionScanTask implements ScanTask {
     var merged = mergeFindings();
     var assessments =
         rows.stream()
-            .map(row -> DamageClassifier.classify(row, origins, merged, spec.depth()))
+            .map(row -> DamageClassifier.classify(row, origins, merged, spec::depthOn))
             .toList();
     return confirmDamage(assessments)
         .compose(confirmed ->
@@ -273,20 +274,20 @@ final class PartitionScanTask implements ScanTask {
       var origin = origins.get(location.originId());
       return Future.succeededFuture(
           DamageClassifier.classify(
-              row.segment(), location, origin, OriginFindings.NONE, spec.depth()));
+              row.segment(), location, origin, OriginFindings.NONE, spec.depthOn(origin)));
     }
     var request =
         new VerifyShard(
             DamageClassifier.shardName(row.segment(), location),
             location.incarnation(),
-            spec.depth(),
+            context.depth(location.originId()),
             location.packed(),
             true,
             context.taskId());
     return env.bus()
         .request(OriginContract.VERIFY_SHARD.at(location.originId()), request)
         .map(finding ->
-            DamageClassifier.classifyFinding(row.segment(), location, finding, spec.depth()))
+            DamageClassifier.classifyFinding(row.segment(), location, finding, request.depth()))
         .otherwise(cause ->
             new ShardAssessment(
                 location,
@@ -311,10 +312,13 @@ final class PartitionScanTask implements ScanTask {
 
   private Future<Void> recordCoverage(List<SegmentAssessment> assessments) {
     var covered = DamageClassifier.coveredOrigins(assessments, originResults);
-    var request = new RecordVerified(partition, covered, spec.coverageDepth(), watermark);
-    return covered.isEmpty()
-        ? Future.succeededFuture()
-        : env.bus().request(CatalogScanContract.RECORD_VERIFIED, request).mapEmpty();
+    var requests =
+        covered.stream().collect(Collectors.groupingBy(context::coverageDepth)).entrySet().stream()
+            .map(
+                depth -> new RecordVerified(partition, depth.getValue(), depth.getKey(), watermark))
+            .toList();
+    return SequentialFutures.forEach(
+        requests, request -> env.bus().request(CatalogScanContract.RECORD_VERIFIED, request));
   }
 
   private Future<List<Issue>> findOrphans() {

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanSelection;
 import io.kintsugi.contract.model.ScanStrategy;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import java.util.List;
@@ -69,9 +70,21 @@ public record ScanSpec(
     return VerifyDepth.valueOf(mode.name());
   }
 
+  /// Returns the depth to which the scan checks one origin. A periodic scan does not download a
+  /// remote origin, and one that bills requests is only listed unless it is downloaded.
+  public VerifyDepth depthOn(@Nullable OriginState origin) {
+    if (origin == null || !origin.remote() || mode == ScanMode.QUICK) {
+      return depth();
+    }
+    if (mode == ScanMode.DEEP && cause != Trigger.INTERVAL) {
+      return VerifyDepth.DEEP;
+    }
+    return origin.billsRequests() ? VerifyDepth.QUICK : VerifyDepth.NORMAL;
+  }
+
   /// Returns the depth name used in the catalog's coverage records.
-  public String coverageDepth() {
-    return mode.name().toLowerCase(Locale.ROOT);
+  public String coverageDepth(@Nullable OriginState origin) {
+    return depthOn(origin).name().toLowerCase(Locale.ROOT);
   }
 
   public boolean isFullScan() {

@@ -21,6 +21,7 @@ public interface ScanTask {
           new PartitionScanTask(context, partition, action.objectsLeft());
       case ScanUnit.OriginPartition unit -> new OriginPartitionScanTask(context, unit);
       case ScanUnit.Range range -> new SegmentRangeScanTask(context, range);
+      case ScanUnit.Segments segments -> new SegmentRangeScanTask(context, segments);
       case ScanUnit.PackInventory(var origin) -> new PackInventoryScanTask(context, origin);
       case ScanUnit.Pack(var origin, var pack) ->
           new PackScanTask(context, origin, pack, action.objectsLeft());

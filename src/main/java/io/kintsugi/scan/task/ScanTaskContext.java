@@ -24,6 +24,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -34,6 +35,7 @@ import java.util.function.Consumer;
 /// @param watermark supplies the time up to which the task records coverage
 /// @param issueSink receives issues while a long task is still running
 /// @param objectSink receives the write id of the first segment of each checked object
+/// @param origins filled by [#fetchOrigins]
 public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
@@ -41,15 +43,37 @@ public record ScanTaskContext(
     long taskId,
     CommitWatermarkCache watermark,
     Consumer<List<Issue>> issueSink,
-    Consumer<List<String>> objectSink) {
+    Consumer<List<String>> objectSink,
+    Map<String, OriginState> origins) {
   private static final int DAMAGES_PER_REPORT = 500;
 
-  VerifyDepth depth() {
-    return spec.depth();
+  public ScanTaskContext(
+      RuntimeEnvironment env,
+      String scanId,
+      ScanSpec spec,
+      long taskId,
+      CommitWatermarkCache watermark,
+      Consumer<List<Issue>> issueSink,
+      Consumer<List<String>> objectSink) {
+    this(env, scanId, spec, taskId, watermark, issueSink, objectSink, new HashMap<>());
+  }
+
+  VerifyDepth depth(String originId) {
+    return spec.depthOn(origins.get(originId));
+  }
+
+  String coverageDepth(String originId) {
+    return spec.coverageDepth(origins.get(originId));
   }
 
   Future<Map<String, OriginState>> fetchOrigins() {
-    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::byId);
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(Origins::byId)
+        .map(current -> {
+          origins.putAll(current);
+          return current;
+        });
   }
 
   /// Queues the damaged shards for healing.
@@ -96,10 +120,13 @@ public record ScanTaskContext(
         });
   }
 
-  /// Stores per-origin corruption counts. Quick scans read no data and store none.
+  /// Stores per-origin corruption counts. Quick checks read no data and store none.
   Future<Void> recordVerifyStats(OriginCorruptionCounter corruptionCounter) {
-    var stats = corruptionCounter.toList();
-    return depth() == VerifyDepth.QUICK || stats.isEmpty()
+    var stats =
+        corruptionCounter.toList().stream()
+            .filter(sample -> depth(sample.originId()) != VerifyDepth.QUICK)
+            .toList();
+    return stats.isEmpty()
         ? Future.succeededFuture()
         : env.bus()
             .request(CatalogGcContract.RECORD_VERIFY_STATS, new RecordVerifyStats(stats))

@@ -6,6 +6,7 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.format.StoragePaths;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.util.List;
 import java.util.Locale;
 
 /// The part of the store that one scan task covers. Unit ids sort in scan order: in a full scan
@@ -57,9 +58,22 @@ public sealed interface ScanUnit {
     }
   }
 
+  /// Individual segments, on every origin.
+  record Segments(List<String> writeIds) implements ScanUnit {
+    public Segments {
+      writeIds = List.copyOf(writeIds);
+    }
+
+    @Override
+    public String id() {
+      return SEGMENTS + String.join(",", writeIds);
+    }
+  }
+
   int RANK_DIGITS = 10;
   char RANK_SEPARATOR = '#';
   String RANGE = "range:";
+  String SEGMENTS = "segments:";
   char SEPARATOR = '@';
   String ALL_PACKS = "packs";
 
@@ -84,6 +98,9 @@ public sealed interface ScanUnit {
   static ScanUnit parse(String id) {
     if (id.indexOf(RANK_SEPARATOR) == RANK_DIGITS) {
       return parse(id.substring(RANK_DIGITS + 1));
+    }
+    if (id.startsWith(SEGMENTS)) {
+      return new Segments(List.of(id.substring(SEGMENTS.length()).split(",", -1)));
     }
     if (id.startsWith(RANGE)) {
       var parts = id.split(":", -1);

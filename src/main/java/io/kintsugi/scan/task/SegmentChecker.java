@@ -161,7 +161,12 @@ final class SegmentChecker {
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
             new VerifyShard(
-                name, location.incarnation(), context.depth(), null, true, context.taskId()))
+                name,
+                location.incarnation(),
+                context.depth(location.originId()),
+                null,
+                true,
+                context.taskId()))
         .otherwise(cause ->
             new ShardFinding(
                 name,
@@ -186,7 +191,7 @@ final class SegmentChecker {
               location,
               origin,
               checked ? result : OriginFindings.NONE,
-              context.depth()));
+              context.depth(location.originId())));
     }
     return new SegmentAssessment(row, shards);
   }

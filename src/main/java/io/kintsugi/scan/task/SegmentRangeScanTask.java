@@ -11,21 +11,31 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Scans a range of segments, one page at a time, and reads nothing else on the origins.
+/// Scans a list of segments, or a range one page at a time, and reads nothing else on the origins.
 final class SegmentRangeScanTask implements ScanTask {
   private final ScanTaskContext context;
-  private final ScanUnit.Range range;
+  private final Function<SegmentRangeScanTask, Future<Void>> scan;
   private final PackVerifyClient verifyClient;
   private final Map<String, OriginState> origins = new HashMap<>();
   private final SegmentChecker checker;
   private ScanCounters counters = ScanCounters.NONE;
 
   SegmentRangeScanTask(ScanTaskContext context, ScanUnit.Range range) {
+    this(context, task -> task.scanPage(range, null));
+  }
+
+  SegmentRangeScanTask(ScanTaskContext context, ScanUnit.Segments segments) {
+    this(context, task -> task.verify(segments.writeIds()));
+  }
+
+  private SegmentRangeScanTask(
+      ScanTaskContext context, Function<SegmentRangeScanTask, Future<Void>> scan) {
     this.context = context;
-    this.range = range;
+    this.scan = scan;
     verifyClient = new PackVerifyClient(context);
     checker = new SegmentChecker(context, origins, verifyClient);
   }
@@ -36,7 +46,7 @@ final class SegmentRangeScanTask implements ScanTask {
         .fetchOrigins()
         .compose(current -> {
           origins.putAll(current);
-          return scanPage(null);
+          return scan.apply(this);
         })
         .map(_ ->
             new Outcome(
@@ -44,7 +54,7 @@ final class SegmentRangeScanTask implements ScanTask {
                 List.of()));
   }
 
-  private Future<Void> scanPage(@Nullable String afterWriteId) {
+  private Future<Void> scanPage(ScanUnit.Range range, @Nullable String afterWriteId) {
     if (verifyClient.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
@@ -58,7 +68,9 @@ final class SegmentRangeScanTask implements ScanTask {
         .compose(page ->
             verify(page.writeIds())
                 .compose(_ ->
-                    page.more() ? scanPage(page.writeIds().getLast()) : Future.succeededFuture()));
+                    page.more()
+                        ? scanPage(range, page.writeIds().getLast())
+                        : Future.succeededFuture()));
   }
 
   private Future<Void> verify(List<String> writeIds) {
@@ -100,7 +112,7 @@ final class SegmentRangeScanTask implements ScanTask {
   }
 
   private Future<Void> recordVerified(List<SegmentAssessment> segments, Instant at) {
-    if (context.depth() != VerifyDepth.DEEP) {
+    if (context.spec().depth() != VerifyDepth.DEEP) {
       return Future.succeededFuture();
     }
     var intact =

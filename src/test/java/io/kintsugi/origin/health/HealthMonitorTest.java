@@ -21,8 +21,14 @@ class HealthMonitorTest {
   private final SimulatedTime time = new SimulatedTime(null);
   private final List<Long> probedMillis = new ArrayList<>();
   private @Nullable String error;
+  private boolean billsRequests;
   private final HealthMonitor monitor =
-      new HealthMonitor(time, HealthThresholds.LOCAL, () -> Duration.ofSeconds(30), this::probe);
+      new HealthMonitor(
+          time,
+          HealthThresholds.LOCAL,
+          () -> Duration.ofSeconds(30),
+          () -> billsRequests,
+          this::probe);
 
   private void probe() {
     probedMillis.add(time.nanos() / 1_000_000);
@@ -49,6 +55,34 @@ class HealthMonitorTest {
     assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(monitor.probeStats().failed()).isZero();
     assertThat(monitor.probeStats().lastMillis()).isEqualTo(5);
+  }
+
+  @Test
+  void billedOriginIsProbedRarelyButAtOnceAfterAFailedRequest() {
+    billsRequests = true;
+    monitor.setThresholds(HealthThresholds.REMOTE);
+    probe();
+    time.advance(Duration.ofDays(1));
+    assertThat(probedMillis).hasSizeBetween(80, 120);
+
+    error = "gone";
+    monitor.recordFailure(IoOperationType.READ, failure("connection refused"));
+    time.advance(Duration.ofSeconds(3));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.UNHEALTHY);
+  }
+
+  @Test
+  void billedOriginBacksOffDuringAnOutageAndIsTakenBackWithinMinutes() {
+    billsRequests = true;
+    monitor.setThresholds(HealthThresholds.REMOTE);
+    error = "gone";
+    probe();
+    time.advance(Duration.ofDays(1));
+    assertThat(probedMillis).hasSizeLessThan(400);
+
+    error = null;
+    time.advance(Duration.ofMinutes(6).plusSeconds(3));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test

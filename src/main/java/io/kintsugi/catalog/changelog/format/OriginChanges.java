@@ -42,7 +42,10 @@ public final class OriginChanges {
       @Nullable Long sizeThresholdBytes,
       double weight,
       @Nullable String role,
-      @Nullable Boolean remote) {}
+      @Nullable Boolean remote,
+      @Nullable Long bandwidthBytesPerSecond,
+      @Nullable Long monthlyRequests,
+      @Nullable Long monthlyDownloadBytes) {}
 
   /// The body of changes that only identify an origin.
   public record OriginReference(String originId) {}

@@ -2,6 +2,7 @@ package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.common.SigV4;
 import io.kintsugi.common.SigV4Signer;
+import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.support.RemoteValues;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -68,6 +69,7 @@ public final class S3HttpClient {
   private volatile String region;
   private volatile Duration skew = Duration.ZERO;
   private volatile boolean closed;
+  private volatile StorageDriver.TrafficListener traffic = (_, _, _) -> {};
 
   public S3HttpClient(Vertx vertx, S3DriverSettings settings, Clock clock) {
     this.vertx = vertx;
@@ -108,6 +110,15 @@ public final class S3HttpClient {
 
   private static PoolOptions poolOptions(S3DriverSettings settings) {
     return new PoolOptions().setHttp1MaxSize(settings.connections());
+  }
+
+  public void reportTrafficTo(StorageDriver.TrafficListener listener) {
+    traffic = listener;
+  }
+
+  /// Counts the bytes of a stored object, whose requests have been counted as they were sent.
+  public void recordUpload(long bytes) {
+    traffic.onTraffic(0, 0, bytes);
   }
 
   Duration timeout() {
@@ -162,6 +173,9 @@ public final class S3HttpClient {
     }
     var s3Response =
         new S3ClientResponse(response.statusCode(), response.headers(), Buffer.buffer());
+    // The range is received whether or not it is read.
+    long length = s3Response.contentLength();
+    traffic.onTraffic(0, length < 0 ? bytes : Math.min(length, bytes), 0);
     return Future.succeededFuture(
         new StreamingResponse(
             s3Response, S3ResponseBody.of(context, response, bytes, settings.timeout())));
@@ -276,6 +290,7 @@ public final class S3HttpClient {
   }
 
   private RequestOptions options(S3ClientRequest request) {
+    traffic.onTraffic(1, 0, 0);
     var endpoint = target;
     var path = endpoint.path(request.key());
     var query = SigV4.canonicalQuery(request.query().entrySet().stream());
@@ -302,13 +317,14 @@ public final class S3HttpClient {
   }
 
   /// @param truncate true to truncate an oversized body instead of failing, as for any error
-  private static Future<S3ClientResponse> readBody(
+  private Future<S3ClientResponse> readBody(
       HttpClientResponse response, int maxBytes, boolean truncate) {
     Promise<S3ClientResponse> promise = Promise.promise();
     var body = Buffer.buffer();
     boolean success = response.statusCode() / 100 == 2;
     int limit = success ? maxBytes : MAX_RESPONSE_BYTES;
     response.handler(bytes -> {
+      traffic.onTraffic(0, bytes.length(), 0);
       if (promise.future().isComplete()) {
         return;
       }
