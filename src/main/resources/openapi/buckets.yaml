@@ -83,6 +83,16 @@ components:
         class: {type: string, enum: [critical, important, standard]}
         strategy: {type: string}
         on_shortage: {type: string, enum: [degrade, refuse]}
+        remote_writes:
+          type: object
+          properties:
+            mode: {type: string, enum: [wait, defer, defer-without-spare]}
+            max_backlog_bytes: {type: integer}
+            effect:
+              type: [string, "null"]
+              description: What the mode means in the present pool; absent from lists
+          required: [mode, max_backlog_bytes]
+          additionalProperties: false
         warning: {type: [string, "null"]}
         created_at: {type: string, format: date-time}
         version: {type: integer}
@@ -142,6 +152,23 @@ components:
             [RoundRobin, SizeBased, LeastLoaded, CostAware, LatencyAware, Replicated,
              ConsistentHash]
         on_shortage: {type: string, enum: [degrade, refuse]}
+        remote_writes:
+          type: object
+          properties:
+            mode:
+              type: string
+              enum: [wait, defer, defer-without-spare]
+              description: >-
+                When a write is acknowledged before its shards on remote origins are uploaded:
+                never, once the other shards include a spare one (the default), or once they are
+                enough to read the data
+            max_backlog_bytes:
+              type: [integer, string]
+              minimum: 0
+              description: >-
+                Writes wait for remote origins while the pool's backlog would exceed this. A number
+                of bytes, or a size such as 10GB (the default).
+          additionalProperties: false
         versioning:
           type: string
           enum: [Enabled, Suspended]
@@ -208,6 +235,17 @@ components:
                 description: >-
                   Object counts by the number of further losses tolerated; -1 means currently
                   unreadable
+              awaiting_upload:
+                type: object
+                description: Objects with deferred shards, which do not count as redundancy yet
+                properties:
+                  objects: {type: integer}
+                  bytes: {type: integer}
+                  otherwise_intact:
+                    type: integer
+                    description: Those that lack no other redundancy and whose remote origins are up
+                required: [objects, bytes, otherwise_intact]
+                additionalProperties: false
               oldest_verified: {type: [string, "null"], format: date-time}
               unreachable_origins:
                 type: array
@@ -218,6 +256,14 @@ components:
               [bucket, layout, objects, bytes, survives_losses, objects_by_spare, oldest_verified,
                untagged_bytes, unreachable_origins, warning]
             additionalProperties: false
+        upload_backlog:
+          type: [object, "null"]
+          description: The deferred shards of all buckets and open uploads; null if unknown
+          properties:
+            shards: {type: integer}
+            bytes: {type: integer}
+          required: [shards, bytes]
+          additionalProperties: false
         shared_devices:
           type: array
           description: >-

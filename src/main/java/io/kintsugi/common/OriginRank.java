@@ -10,11 +10,17 @@ import org.jspecify.annotations.Nullable;
 /// The sort key for choosing an origin to read from. Lower ranks are preferred.
 ///
 /// @param failures consecutive failures; compared only between unhealthy origins
+/// @param remote whether the origin is slow or metered, which outweighs its priority
 /// @param priority lower is preferred, regardless of latency
 /// @param latencyMillis the median latency of recent operations
 @Pure
-public record OriginRank(Tier tier, int failures, int priority, double latencyMillis)
+public record OriginRank(
+    Tier tier, int failures, boolean remote, int priority, double latencyMillis)
     implements Comparable<OriginRank> {
+  public OriginRank(Tier tier, int failures, int priority, double latencyMillis) {
+    this(tier, failures, false, priority, latencyMillis);
+  }
+
   /// Health tiers, best first.
   public enum Tier {
     HEALTHY,
@@ -30,6 +36,7 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   private static final Comparator<OriginRank> HEALTH_AND_PRIORITY =
       Comparator.comparing(OriginRank::tier)
           .thenComparingInt(rank -> rank.tier == Tier.UNHEALTHY ? rank.failures : 0)
+          .thenComparing(OriginRank::remote)
           .thenComparingInt(OriginRank::priority);
 
   private static final Comparator<OriginRank> ORDER =
@@ -40,7 +47,11 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
     return state == null
         ? new OriginRank(Tier.DEGRADED, 0, Integer.MAX_VALUE, Double.MAX_VALUE)
         : new OriginRank(
-            tierOf(state), state.consecutiveFailures(), state.priority(), state.latencyP50Millis());
+            tierOf(state),
+            state.consecutiveFailures(),
+            state.remote(),
+            state.priority(),
+            state.latencyP50Millis());
   }
 
   /// Returns whether new shards can currently be written to the origin.
@@ -75,7 +86,7 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   /// Returns this rank capped at `DEGRADED`, for an origin that is slower than its peers.
   public OriginRank demoted() {
     return tier == Tier.HEALTHY
-        ? new OriginRank(Tier.DEGRADED, failures, priority, latencyMillis)
+        ? new OriginRank(Tier.DEGRADED, failures, remote, priority, latencyMillis)
         : this;
   }
 

@@ -92,8 +92,22 @@ public final class ObjectContract {
   public record WrappedDataKey(String value) {}
 
   /// A segment to restripe. `taskId` and `attempt` identify the claim on its heal task.
+  ///
+  /// @param omittedShards how many shards on remote origins are left out of `segment` so that they
+  ///   are not read; null means none
   public record RestripeSegment(
-      String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {}
+      String bucket,
+      String key,
+      String versionId,
+      Segment segment,
+      long taskId,
+      int attempt,
+      @Nullable Integer omittedShards) {
+    public RestripeSegment(
+        String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {
+      this(bucket, key, versionId, segment, taskId, attempt, null);
+    }
+  }
 
   public record RestripeResult(Outcome outcome) {
     public enum Outcome {

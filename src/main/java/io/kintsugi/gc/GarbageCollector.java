@@ -280,7 +280,12 @@ final class GarbageCollector {
                   id,
                   Objects.requireNonNull(snapshot.origins().get(id)).billsRequests(),
                   new GcTaskContext(
-                      env, incarnation, epoch, this::shouldContinue, this::isUnderPressure)));
+                      env,
+                      incarnation,
+                      Objects.requireNonNull(snapshot.origins().get(id)).remote(),
+                      epoch,
+                      this::shouldContinue,
+                      this::isUnderPressure)));
         }
       }
     }

@@ -11,12 +11,14 @@ import java.util.function.BooleanSupplier;
 /// The fencing tokens and cancellation check for one origin in one GC pass.
 ///
 /// @param incarnation the origin's incarnation when the pass started
+/// @param remote whether the origin is slow or metered
 /// @param epoch the epoch of the GC lease
 /// @param shouldContinue once false, further requests fail with CANCELLED
 /// @param underPressure whether the pool is out of space, which can change during the pass
 record GcTaskContext(
     RuntimeEnvironment env,
     String incarnation,
+    boolean remote,
     long epoch,
     BooleanSupplier shouldContinue,
     BooleanSupplier underPressure) {

@@ -61,6 +61,12 @@ final class PackCompactor {
   private static final int RECORDS_PER_BATCH = 64;
   private static final long BYTES_PER_BATCH = 2L << 20;
 
+  /// Each batch costs a remote origin several requests, and may become a pack of its own.
+  private static final int RECORDS_PER_REMOTE_BATCH = 1000;
+
+  /// Less is not worth the requests to a remote origin, unless the pool is full.
+  private static final long MIN_REMOTE_DEAD_BYTES = 1L << 20;
+
   /// Keeps compaction from delaying the other GC work.
   private static final long BYTES_PER_PASS = 256L << 20;
 
@@ -133,7 +139,7 @@ final class PackCompactor {
         .compose(sparse -> {
           var selected =
               sparse.stream()
-                  .filter(pack -> pack.liveRecords() > 0)
+                  .filter(pack -> pack.liveRecords() > 0 && isWorthCompacting(context, pack))
                   .sorted(Comparator.comparingLong(SparsePack::liveBytes))
                   .toList();
           candidates.retainAll(open);
@@ -141,6 +147,12 @@ final class PackCompactor {
           var toSeal = sparse.stream().map(SparsePack::name).filter(open::contains).toList();
           return SequentialFutures.forEach(toSeal, pack -> seal(context, pack)).map(selected);
         });
+  }
+
+  private static boolean isWorthCompacting(GcTaskContext context, SparsePack pack) {
+    return !context.remote()
+        || deadBytes(pack) >= MIN_REMOTE_DEAD_BYTES
+        || context.underPressure().getAsBoolean();
   }
 
   private Future<?> seal(GcTaskContext context, String pack) {
@@ -215,7 +227,8 @@ final class PackCompactor {
     }
     int count = 0;
     long bytes = 0;
-    while (count < rows.size() && count < RECORDS_PER_BATCH && bytes < BYTES_PER_BATCH) {
+    int maxCount = context.remote() ? RECORDS_PER_REMOTE_BATCH : RECORDS_PER_BATCH;
+    while (count < rows.size() && count < maxCount && bytes < BYTES_PER_BATCH) {
       bytes += rows.get(count++).sizeBytes();
     }
     var batch = rows.subList(0, count);

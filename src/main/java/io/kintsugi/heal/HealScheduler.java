@@ -105,6 +105,9 @@ final class HealScheduler {
 
   private final Set<SegmentRepair> batchedRepairs = new HashSet<>();
 
+  private final UploadWorkers uploads =
+      new UploadWorkers(this::runSingle, this::runUploadBatch, this::claimTasks);
+
   private int activeBatches;
   private @Nullable WriteSession session;
   private @Nullable Policies policies;
@@ -288,6 +291,7 @@ final class HealScheduler {
   private void abortExcessRepairs(int workerLimit) {
     var outcome = RepairOutcome.of(HealOutcome.INTERRUPTED, "the limit on heals was lowered");
     running.values().stream()
+        .filter(repair -> !repair.claim().isUpload())
         .filter(repair ->
             !repair.isAborted() && !batchedRepairs.contains(repair) && !backlog.contains(repair))
         .sorted(Comparator.comparing(SegmentRepair::isUrgent).reversed())
@@ -361,7 +365,8 @@ final class HealScheduler {
             canStartBatch ? MAX_BATCH_SIZE : null,
             currentPolicies.heal().effectiveRebuildAfterMillis() == HealPolicy.NEVER
                 ? null
-                : currentPolicies.heal().effectiveRebuildAfterMillis());
+                : currentPolicies.heal().effectiveRebuildAfterMillis(),
+            uploads.freeSlots());
     env.bus()
         .request(CatalogHealContract.CLAIM_HEALS, request)
         .onComplete(response -> {
@@ -393,13 +398,18 @@ final class HealScheduler {
       ClaimedHeals claimed, WriteSession owner, HealPolicy policy, boolean onDemandOnly) {
     var batchable = new ArrayList<SegmentRepair>();
     var singleRepairs = new ArrayList<SegmentRepair>();
+    var newUploads = new ArrayList<SegmentRepair>();
     for (var task : claimed.tasks()) {
       CrashPoint.HEAL_CLAIMED.hit();
       var repair = newRepair(policy, new HealClaim(task, owner));
       running.put(task.taskId(), repair);
-      singleRepairs.add(repair);
-      if (PackRepairPlan.isBatchable(repair.claim())) {
-        batchable.add(repair);
+      if (repair.claim().isUpload()) {
+        newUploads.add(repair);
+      } else {
+        singleRepairs.add(repair);
+        if (PackRepairPlan.isBatchable(repair.claim())) {
+          batchable.add(repair);
+        }
       }
       if (isStopped() || closed) {
         repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "healing was stopped"));
@@ -407,6 +417,7 @@ final class HealScheduler {
         abortIfAutomatic(repair);
       }
     }
+    uploads.start(newUploads);
     if (batchable.size() >= MIN_BATCH_SIZE) {
       singleRepairs.removeAll(Set.copyOf(batchable));
       startBatch(batchable);
@@ -428,35 +439,54 @@ final class HealScheduler {
 
   private int workerLimit(Policies currentPolicies) {
     int limit = currentPolicies.healWorkerLimit();
-    return clientLoad.isBusy() && running.values().stream().noneMatch(SegmentRepair::isUrgent)
+    return clientLoad.isBusy()
+            && running.values().stream()
+                .noneMatch(repair -> repair.isUrgent() && !repair.claim().isUpload())
         ? Math.min(limit, MAX_THROTTLED_WORKERS)
         : limit;
   }
 
   private int activeSingleRepairs() {
-    return running.size() - batchedRepairs.size() - backlog.size() - commitBatcher.pendingCount();
+    return running.size()
+        - uploads.size()
+        - batchedRepairs.size()
+        - backlog.size()
+        - commitBatcher.pendingCount();
   }
 
   private void startBacklog() {
     var currentPolicies = policies;
     while (currentPolicies != null && !backlog.isEmpty() && freeWorkerSlots(currentPolicies) > 0) {
-      var repair = backlog.remove();
-      repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
+      runSingle(backlog.remove());
     }
+  }
+
+  /// Completes when the outcome has been reported.
+  private Future<?> runSingle(SegmentRepair repair) {
+    return repair.run().compose(outcome -> reportOutcome(repair, outcome));
+  }
+
+  private Future<Map<SegmentRepair, RepairOutcome>> runBatch(
+      List<SegmentRepair> batch, BooleanSupplier readBack) {
+    var throttle =
+        new HealThrottle(
+            env.bus(), clientLoad, () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
+    return new PackRepairBatch(env, throttle, keys, sessions, readBack, batch).run();
+  }
+
+  /// Like any first write of a shard, an upload is not read back.
+  private Future<List<SegmentRepair>> runUploadBatch(List<SegmentRepair> batch) {
+    return runBatch(batch, () -> false)
+        .map(outcomes -> {
+          outcomes.forEach(this::onOutcomeRecorded);
+          return batch.stream().filter(upload -> !outcomes.containsKey(upload)).toList();
+        });
   }
 
   private void startBatch(List<SegmentRepair> batchable) {
     activeBatches++;
     batchedRepairs.addAll(batchable);
-    new PackRepairBatch(
-            env,
-            new HealThrottle(
-                env.bus(), clientLoad, () -> batchable.stream().anyMatch(SegmentRepair::isUrgent)),
-            keys,
-            sessions,
-            () -> policies == null || policies.heal().healVerificationRequired(),
-            batchable)
-        .run()
+    runBatch(batchable, () -> policies == null || policies.heal().healVerificationRequired())
         .onSuccess(outcomes -> {
           activeBatches--;
           batchable.forEach(batchedRepairs::remove);
@@ -469,8 +499,8 @@ final class HealScheduler {
         });
   }
 
-  private void reportOutcome(SegmentRepair repair, RepairOutcome outcome) {
-    resultReporter
+  private Future<?> reportOutcome(SegmentRepair repair, RepairOutcome outcome) {
+    return resultReporter
         .report(repair, outcome)
         .onSuccess(recorded -> {
           if (recorded) {
@@ -482,9 +512,14 @@ final class HealScheduler {
   }
 
   private void onOutcomeRecorded(SegmentRepair repair, RepairOutcome outcome) {
+    var task = repair.claim().task();
+    if (repair.claim().isUpload() && task.mode() == HealMode.BACKGROUND) {
+      // Nothing was damaged, so there is no repair to count or to announce.
+      removeRepair(repair);
+      return;
+    }
     shardsRepaired += outcome.shardsRepaired();
     bytesRepaired += outcome.bytesWritten();
-    var task = repair.claim().task();
     env.bus()
         .publish(
             HealContract.HEAL_ENDED,
@@ -502,6 +537,7 @@ final class HealScheduler {
 
   private void removeRepair(SegmentRepair repair) {
     running.remove(repair.claim().task().taskId(), repair);
+    uploads.remove(repair);
     claimTasks();
   }
 

@@ -364,6 +364,10 @@ final class ConditionCollector {
     var durability = collector.durability();
     if (durability != null) {
       sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
+      sink.accept(
+          ConditionGauge.OBJECTS_AWAITING_UPLOAD,
+          Map.of(),
+          durability.buckets().stream().mapToDouble(bucket -> bucket.uploads().objects()).sum());
       collectVerificationAge(durability, sink);
     }
   }
@@ -505,6 +509,7 @@ final class ConditionCollector {
           degraded += entry.getValue();
         }
       }
+      degraded -= bucket.uploads().otherwiseIntact();
     }
     return degraded;
   }

@@ -39,6 +39,7 @@ enum ConditionGauge {
   DATABASE_STANDBYS_MISSING("Standbys that are expected but not connected"),
   DATABASE_STANDBY_LAG_BYTES("Log that the slowest standby has not replayed"),
   OBJECTS_DEGRADED("Objects that survive fewer losses than their bucket's layout should"),
+  OBJECTS_AWAITING_UPLOAD("Objects with shards that are yet to be uploaded to remote origins"),
   HEAL_STALLED("1 if heal tasks are queued and none has completed for two minutes"),
   JOB_FAILING("1 if the periodic job keeps failing, is stalled or does not respond"),
   JOB_CONSECUTIVE_FAILURES("Failed runs of the periodic job since it last succeeded"),

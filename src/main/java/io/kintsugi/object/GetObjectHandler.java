@@ -9,6 +9,7 @@ import io.kintsugi.contract.ObjectContract.ObjectOpened;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -28,6 +29,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
 import java.util.BitSet;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Serves object reads from shards and falls back to the offline cache. It responds only after the
@@ -195,14 +197,18 @@ final class GetObjectHandler {
   }
 
   private boolean isRemote(ObjectEntry entry) {
-    for (var segment : entry.segments()) {
-      for (var location : segment.locations()) {
-        var state = readers.origins().find(location.originId());
-        if (state != null && state.kind() != OriginKind.LOCAL) {
-          return true;
-        }
-      }
-    }
-    return false;
+    return entry.segments().stream().anyMatch(this::isReadOverNetwork);
+  }
+
+  /// Remote origins are not read while the others hold `k` shards.
+  private boolean isReadOverNetwork(Segment segment) {
+    var holders =
+        segment.locations().stream()
+            .map(location -> readers.origins().find(location.originId()))
+            .filter(Objects::nonNull)
+            .toList();
+    var local = holders.stream().filter(origin -> !origin.remote()).toList();
+    return (local.size() >= segment.layout().k() ? local : holders)
+        .stream().anyMatch(origin -> origin.kind() != OriginKind.LOCAL);
   }
 }

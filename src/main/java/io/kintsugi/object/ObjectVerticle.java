@@ -20,6 +20,7 @@ import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
+import io.kintsugi.object.write.RemoteShardPlanner;
 import io.kintsugi.object.write.SegmentWriterContext;
 import io.kintsugi.object.write.SlowShardMonitor;
 import io.kintsugi.object.write.UploadReceiver;
@@ -100,6 +101,7 @@ public final class ObjectVerticle extends VerticleBase {
             packPlacements,
             new PackWriteBatcher(env, packPlacements),
             new SlowShardMonitor(env),
+            new RemoteShardPlanner(env),
             readers);
     var buckets = new BucketConfigCache(env);
     long segmentListBytes = budgetBytes() / SEGMENT_LIST_DIVISOR;

@@ -57,6 +57,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -191,7 +192,8 @@ final class RestripeHandler {
             .filter(ShardLocation::durable)
             .map(ShardLocation::index)
             .distinct();
-    int spare = (int) durableIndexes.count() - old.layout().k();
+    int omitted = Objects.requireNonNullElse(request.omittedShards(), 0);
+    int spare = (int) durableIndexes.count() + omitted - old.layout().k();
     var layout = write.layout();
     int quorum = Math.min(layout.shards(), layout.k() + spare);
     return new WriteLayoutDecision.Write(layout, Math.max(write.quorum(), quorum));
@@ -272,30 +274,32 @@ final class RestripeHandler {
 
   private Future<Segment> write(
       ObjectEntry source, RestripePlan plan, WriteSession.Reservation reservation) {
-    var manifest = plan.manifest();
-    var draft = plan.draft(reservation.writeId());
     var etagHasher = new EtagHasher(context.env());
-    boolean small =
-        draft.geometry().k() == 1
-            && draft.segment().sizeBytes() <= context.config().maxPackedBytes();
-    SegmentSink writer =
-        small
-            ? new SmallSegmentWriter(
-                context,
-                draft,
-                plan.bucket(),
-                placementHash(manifest),
-                reservation.session(),
-                etagHasher,
-                plan.write().quorum())
-            : new StripedSegmentWriter(
-                context,
-                draft,
-                plan.origins(),
-                plan.write().quorum(),
-                reservation.session(),
-                etagHasher,
-                WriteFallback.failing());
+    return openWriter(plan, reservation, etagHasher)
+        .compose(writer -> transfer(source, plan.manifest(), writer, etagHasher));
+  }
+
+  private Future<SegmentSink> openWriter(
+      RestripePlan plan, WriteSession.Reservation reservation, EtagHasher etagHasher) {
+    var draft = plan.draft(reservation.writeId());
+    var session = reservation.session();
+    int quorum = plan.write().quorum();
+    if (draft.geometry().k() == 1
+        && draft.segment().sizeBytes() <= context.config().maxPackedBytes()) {
+      long hash = placementHash(plan.manifest());
+      return Future.succeededFuture(
+          new SmallSegmentWriter(context, draft, plan.bucket(), hash, session, etagHasher, quorum));
+    }
+    return context
+        .remoteShards()
+        .plan(plan.bucket().remoteWritePolicy(), draft, plan.origins(), quorum, quorum)
+        .map(shards ->
+            new StripedSegmentWriter(
+                context, draft, shards, session, etagHasher, WriteFallback.failing()));
+  }
+
+  private Future<Segment> transfer(
+      ObjectEntry source, SegmentManifest manifest, SegmentSink writer, EtagHasher etagHasher) {
     var reader =
         readers.open(
             source,

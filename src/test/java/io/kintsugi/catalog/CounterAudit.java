@@ -30,7 +30,7 @@ public final class CounterAudit {
       WITH counted AS (
         SELECT p.*, split_part(placement, ' ', 1) AS k, shard.n, copy
           FROM placement_count p
-          LEFT JOIN unnest((string_to_array(placement, ' '))[2:]) WITH ORDINALITY shard(copies, n) ON true
+          LEFT JOIN unnest((string_to_array(regexp_replace(placement, ' [^ ]+/deferred', '', 'g'), ' '))[2:]) WITH ORDINALITY shard(copies, n) ON true
           LEFT JOIN unnest(string_to_array(copies, ',')) copy ON true
       ), landed AS (
         SELECT l.*, %s AS damaged FROM location l WHERE state = 'landed'

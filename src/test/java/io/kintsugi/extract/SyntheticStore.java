@@ -86,7 +86,9 @@ final class SyntheticStore {
             1,
             versioning,
             null,
-            Map.of()));
+            Map.of(),
+            null,
+            null));
   }
 
   ObjectChanges.ObjectCommitted put(String bucket, String key, String content) throws IOException {

@@ -161,7 +161,7 @@ final class ObjectFakeOrigin {
   }
 
   OriginRef ref() {
-    return new OriginRef(id, incarnation, group);
+    return new OriginRef(id, incarnation, group, kind.isRemoteByDefault());
   }
 
   OriginState state() {

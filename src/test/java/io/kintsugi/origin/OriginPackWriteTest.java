@@ -271,17 +271,15 @@ class OriginPackWriteTest {
   }
 
   @Test
-  void backendWithoutAppendStoresStandaloneFiles() throws Exception {
+  void backendWithoutAppendStoresOneSealedPackPerFlush() throws Exception {
     driver.appends = false;
-    var shard = small(1);
-    assertThat(fixture.writeRecords("disk-1", shard.record(0), shard.record(1)))
-        .containsOnly(new RecordWritten(null, null, null));
-    assertThat(fixture.path(shard, 0, "disk-1")).hasBinaryContent(shard.file(0));
-    assertThat(fixture.path(shard, 1, "disk-1")).hasBinaryContent(shard.file(1));
-    assertThat(fixture.listPacks("disk-1")).isEmpty();
-    assertThat(fixture.writeRecords("disk-1", shard.record(0)))
-        .extracting(RecordWritten::failureCode)
-        .containsExactly("CONFLICT");
+    var first = fixture.writeRecords("disk-1", small(1).record(0), small(2).record(0));
+    var second = fixture.writeRecords("disk-1", small(3).record(0));
+
+    var packs = fixture.listPacks("disk-1");
+    assertThat(packs).hasSize(2).noneMatch(pack -> pack.open());
+    assertThat(first).extracting("packLocation.pack").containsOnly(packs.get(0).name());
+    assertThat(second).extracting("packLocation.pack").containsOnly(packs.get(1).name());
   }
 
   @Test

@@ -622,7 +622,8 @@ public final class RestBusStubs {
         7,
         null,
         quota,
-        usage);
+        usage,
+        null);
   }
 
   private void stubTrees() {

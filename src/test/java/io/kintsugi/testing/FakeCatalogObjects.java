@@ -39,6 +39,7 @@ import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -138,6 +139,7 @@ public final class FakeCatalogObjects {
   public volatile ErasureLayout layout = new ErasureLayout(4, 2);
   public volatile PlacementStrategy strategy = PlacementStrategy.ROUND_ROBIN;
   public volatile String onShortage = "degrade";
+  public volatile RemoteWritePolicy remoteWrites = RemoteWritePolicy.DEFAULT;
 
   /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
   public volatile @Nullable Runnable beforeSecondFind;
@@ -243,7 +245,8 @@ public final class FakeCatalogObjects {
         bucket.version(),
         bucket.versioning(),
         BucketQuota.NONE,
-        BucketUsage.ZERO);
+        BucketUsage.ZERO,
+        remoteWrites);
   }
 
   private synchronized BucketList buckets() {

@@ -28,6 +28,7 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -51,6 +52,7 @@ import org.jspecify.annotations.Nullable;
 public final class BucketRepository {
   private static final String COLUMNS =
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region, "
+          + "remote_writes, remote_backlog_bytes, "
           + BucketUsageCounters.COLUMNS;
 
   private final Database db;
@@ -170,6 +172,7 @@ public final class BucketRepository {
               VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
                   ? BucketDocumentRepository.requireSuspendable(tx, request.name()).map(rows)
                   : Future.succeededFuture(rows))
+          .compose(rows -> updateRemoteWrites(tx, request).map(rows))
           .compose(rows -> {
             requireVersion(rows, request);
             return Database.run(
@@ -197,6 +200,20 @@ public final class BucketRepository {
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);
     });
+  }
+
+  private static Future<?> updateRemoteWrites(SqlConnection tx, UpdateBucket request) {
+    var change = request.remoteWrites();
+    if (change == null) {
+      return Future.succeededFuture();
+    }
+    return Database.run(
+        tx,
+        "UPDATE bucket SET remote_writes = coalesce($2, remote_writes),"
+            + " remote_backlog_bytes = coalesce($3, remote_backlog_bytes) WHERE name = $1",
+        request.name(),
+        change.mode() == null ? null : change.mode().label(),
+        change.maxBacklogBytes());
   }
 
   private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
@@ -270,7 +287,8 @@ public final class BucketRepository {
         row.getLong("version"),
         row.getString("versioning"),
         BucketUsageCounters.toQuota(row),
-        BucketUsageCounters.toUsage(row));
+        BucketUsageCounters.toUsage(row),
+        RemoteWritePolicy.of(row.getString("remote_writes"), row.getLong("remote_backlog_bytes")));
   }
 
   private static Future<Row> logChange(
@@ -291,7 +309,9 @@ public final class BucketRepository {
                 bucket.version(),
                 bucket.versioning(),
                 quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
-                documents))
+                documents,
+                row.getString("remote_writes"),
+                row.getLong("remote_backlog_bytes")))
         .map(_ -> row);
   }
 

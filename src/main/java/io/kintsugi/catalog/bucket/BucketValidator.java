@@ -70,6 +70,9 @@ public final class BucketValidator {
     if (update.onShortage() != null) {
       requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
     }
+    if (update.remoteWrites() != null && isNegative(update.remoteWrites().maxBacklogBytes())) {
+      throw CatalogErrors.invalid("The limit on the backlog must not be negative");
+    }
     var quota = update.quota();
     if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
       throw CatalogErrors.invalid("A quota must not be negative");

@@ -9,6 +9,7 @@ import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.vertx.core.json.JsonObject;
 
 /// Registers the methods for buckets, their documents and the durability report.
@@ -26,6 +27,8 @@ public final class CatalogBucketHandlers {
         CatalogContract.GET_DURABILITY,
         CHECK_FENCE,
         new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
+    dispatcher.handle(
+        CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }
 
   private static void registerBuckets(

@@ -6,6 +6,7 @@ import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.counter.SegmentPlacement;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -61,10 +62,19 @@ final class DurabilityCalculation {
       "SELECT placement_id, placement FROM placement_count WHERE placement_id = ANY($1::uuid[])";
 
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
-  private record Redundancy(int domains, int nodes, int zones, List<String> unreachableOrigins) {}
+  ///
+  /// @param deferred the shards that are yet to be uploaded
+  /// @param uploadable those of them whose origin is reachable
+  private record Redundancy(
+      int domains,
+      int nodes,
+      int zones,
+      List<String> unreachableOrigins,
+      int deferred,
+      int uploadable) {}
 
   /// Stands for the data of a version without segments.
-  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of());
+  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of(), 0, 0);
 
   private final List<OriginState> readable;
   private final List<String> readableIds;
@@ -216,7 +226,9 @@ final class DurabilityCalculation {
         byDomain == null ? spare : byDomain.toleratedLosses(k, copies),
         byNode == null ? spare : byNode.toleratedLosses(k, copies),
         byZone == null ? spare : byZone.toleratedLosses(k, copies),
-        unreachable);
+        unreachable,
+        placement.deferredOriginIds().size(),
+        (int) placement.deferredOriginIds().stream().filter(readableIds::contains).count());
   }
 
   private DurabilityReport toReport() {
@@ -242,6 +254,7 @@ final class DurabilityCalculation {
     long objects;
     long bytes;
     long untaggedBytes;
+    AwaitingUpload awaitingUpload = AwaitingUpload.NONE;
     int nodeLosses = Integer.MAX_VALUE;
     int zoneLosses = Integer.MAX_VALUE;
 
@@ -267,6 +280,17 @@ final class DurabilityCalculation {
       bytes += group.getLong("size_bytes");
       untaggedBytes += group.getLong("untagged_bytes");
       objectsByRedundancy.merge(Math.max(-1, domainLosses), versions, Long::sum);
+      if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
+        boolean onlyDeferred =
+            domainLosses >= 0
+                && domainLosses < layout.m()
+                && segments.stream().allMatch(s -> s.domains() + s.uploadable() >= layout.m());
+        awaitingUpload =
+            new AwaitingUpload(
+                awaitingUpload.objects() + versions,
+                awaitingUpload.bytes() + group.getLong("size_bytes"),
+                awaitingUpload.otherwiseIntact() + (onlyDeferred ? versions : 0));
+      }
     }
 
     BucketDurability toDurability() {
@@ -284,7 +308,8 @@ final class DurabilityCalculation {
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),
           encryptsByDefault,
-          untaggedBytes);
+          untaggedBytes,
+          awaitingUpload);
     }
 
     private static @Nullable Integer reported(int losses) {

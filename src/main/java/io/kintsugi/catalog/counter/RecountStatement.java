@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.counter;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
@@ -30,7 +31,10 @@ final class RecountStatement {
           SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id) o(owner_id)
       ), placed AS (
         SELECT o.owner_id, s.live, coalesce(l.length, 0) AS shard_bytes,
-               concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards) AS placement,
+               concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
+                 (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
+                                    ORDER BY origin_id COLLATE "C")
+                    FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement,
                CASE WHEN s.live AND s.format = 1 THEN s.size_bytes ELSE 0 END AS untagged_bytes
           FROM owner o, LATERAL (%s) s, LATERAL (
             SELECT string_agg(copies, ' ' ORDER BY copies) AS shards, max(length) AS length FROM (
@@ -129,7 +133,7 @@ final class RecountStatement {
       ON CONFLICT (group_id) DO UPDATE SET versions = excluded.versions,
         size_bytes = excluded.size_bytes, untagged_bytes = excluded.untagged_bytes
       """
-          .formatted(OWNED_SEGMENTS);
+          .formatted(UploadTasks.IS_DEFERRED, OWNED_SEGMENTS);
 
   private RecountStatement() {}
 

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.counter;
 
+import io.kintsugi.contract.model.ShardLocation;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -7,11 +8,16 @@ import java.util.stream.Stream;
 /// together, so a placement does not say which shard is which.
 ///
 /// The stored text is `k` or `dead`, followed by one word per shard. Each word lists the shard's
-/// copies: `2 a/01 b/01/damaged,d/07 c/01`.
+/// copies: `2 a/01 b/01/damaged,d/07 c/01`. Deferred shards follow as `e/deferred`.
 ///
 /// @param dataShards 0 for a deleted segment or a copy that is garbage
 /// @param shards the copies of each shard that has any
-public record SegmentPlacement(int dataShards, List<List<Copy>> shards) {
+/// @param deferredOriginIds the destination of each shard that is yet to be uploaded
+public record SegmentPlacement(
+    int dataShards, List<List<Copy>> shards, List<String> deferredOriginIds) {
+  /// Ends the word of a deferred shard.
+  public static final String DEFERRED_SUFFIX = "/" + ShardLocation.DEFERRED;
+
   /// One copy of a shard.
   ///
   /// @param damaged whether an open heal task has a damage report for the copy
@@ -22,10 +28,16 @@ public record SegmentPlacement(int dataShards, List<List<Copy>> shards) {
     var shards =
         words.stream()
             .skip(1)
+            .filter(word -> !word.endsWith(DEFERRED_SUFFIX))
             .map(word -> Stream.of(word.split(",", -1)).map(SegmentPlacement::parseCopy).toList())
             .toList();
+    var deferred =
+        words.stream()
+            .filter(word -> word.endsWith(DEFERRED_SUFFIX))
+            .map(word -> parseCopy(word).originId())
+            .toList();
     return new SegmentPlacement(
-        words.getFirst().equals("dead") ? 0 : Integer.parseInt(words.getFirst()), shards);
+        words.getFirst().equals("dead") ? 0 : Integer.parseInt(words.getFirst()), shards, deferred);
   }
 
   private static Copy parseCopy(String text) {

@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
@@ -135,16 +136,24 @@ public final class DamageReportRepository {
          SET redundancy = (SELECT count(DISTINCT l.shard_index) FROM location l
                             WHERE l.write_id = t.write_id)::int - s.k
              - (SELECT count(*) FROM lost_shard x WHERE x.write_id = t.write_id)::int
+             + CASE WHEN t.cause = 'write' AND (
+                      SELECT bool_and(%s) FROM heal_damage d JOIN location l
+                          ON l.write_id = t.write_id AND l.shard_index = d.shard_index
+                         AND l.attempt_id = d.attempt_id
+                       WHERE d.task_id = t.task_id)
+                    THEN %d ELSE 0 END
         FROM segment s
        WHERE s.write_id = t.write_id AND t.state = 'open' AND t.task_id = ANY($1::bigint[])
-      """;
+      """
+          .formatted(UploadTasks.IS_DEFERRED, UploadTasks.RANK);
 
   private static final String REMAP_TASKS =
       "UPDATE heal_task t SET priority = p2.priority FROM segment s"
           + SegmentSql.JOIN_OWNERS
           + " JOIN heal_priority p2 ON p2.class = b.class"
           + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.requested"
-          + " AND t.priority <> p2.priority";
+          + " AND t.priority <> p2.priority AND "
+          + UploadTasks.IS_REPAIR;
 
   private final Database db;
 

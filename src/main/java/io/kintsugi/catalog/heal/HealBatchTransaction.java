@@ -6,6 +6,7 @@ import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
@@ -49,7 +50,8 @@ public final class HealBatchTransaction {
        ORDER BY t.write_id FOR UPDATE OF t
       """;
 
-  /// Skips moves between a file and a pack, so that `segment.packed` cannot change.
+  /// Skips moves between a file and a pack, so that `segment.packed` cannot change. A deferred
+  /// shard counts as packed.
   private static final String MOVE =
       ShardLocationUpdater.WITH_MOVES
           + """
@@ -63,7 +65,8 @@ public final class HealBatchTransaction {
                 AND b.shard_index = w.shard_index
                                          AND b.attempt_id = w.old_attempt
              WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
-               AND l.attempt_id = w.old_attempt AND (l.container IS NULL) = (w.container IS NULL)
+               AND l.attempt_id = w.old_attempt
+               AND (l.container IS NULL AND NOT %s) = (w.container IS NULL)
             RETURNING l.write_id, l.shard_index, w.old_attempt, b.origin_id, b.origin_incarnation,
                       b.container, b.length
           ), garbage AS (
@@ -74,7 +77,8 @@ public final class HealBatchTransaction {
             ON CONFLICT DO NOTHING
           )
           SELECT write_id, shard_index FROM moved
-          """;
+          """
+              .formatted(UploadTasks.IS_DEFERRED);
 
   private final Database db;
 

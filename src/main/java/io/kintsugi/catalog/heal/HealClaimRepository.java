@@ -8,6 +8,7 @@ import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.healqueue.HealRequestCompleter;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.SegmentSql;
 import io.kintsugi.catalog.object.WriteSessionRepository;
@@ -62,15 +63,13 @@ public final class HealClaimRepository {
                WHERE state = 'open' AND completed IS NULL AND due <= now()
                  AND (owner IS NULL OR lease_until < now()
                       OR (owner = $1 AND task_id <> ALL($5::bigint[])))
-                 AND (requested OR NOT $3)
+                 AND (requested OR NOT $3) AND %s
                ORDER BY redundancy, priority DESC, created, task_id
                LIMIT $4 FOR UPDATE SKIP LOCKED) due
        WHERE t.task_id = due.task_id
       RETURNING t.task_id, (SELECT s.packed FROM segment s WHERE s.write_id = t.write_id)
-      """;
-
-  /// A separate statement for on-demand mode, so that it does not scan a long queue.
-  static final String CLAIM_REQUESTED = requestedOnly(CLAIM);
+      """
+          .formatted(UploadTasks.IS_REPAIR);
 
   /// Claims packed segments among the first 2048 due tasks.
   ///
@@ -81,7 +80,7 @@ public final class HealClaimRepository {
       WITH first AS MATERIALIZED (
         SELECT task_id, write_id FROM heal_task
          WHERE state = 'open' AND completed IS NULL AND due <= now()
-           AND (owner IS NULL OR lease_until < now()) AND (requested OR NOT $3)
+           AND (owner IS NULL OR lease_until < now()) AND (requested OR NOT $3) AND %s
          ORDER BY redundancy, priority DESC, created, task_id LIMIT 2048
       )
       UPDATE heal_task t
@@ -97,7 +96,8 @@ public final class HealClaimRepository {
                LIMIT $4 FOR UPDATE OF q SKIP LOCKED) due
        WHERE t.task_id = due.task_id
       RETURNING t.task_id
-      """;
+      """
+          .formatted(UploadTasks.IS_REPAIR);
 
   private static final String TASKS =
       "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, b.name AS bucket,"
@@ -167,8 +167,15 @@ public final class HealClaimRepository {
        WHERE t.task_id = waiting.task_id
       """;
 
-  private static String requestedOnly(String claim) {
+  /// On-demand mode has statements of its own, so that it does not scan a long queue.
+  static String requestedOnly(String claim) {
     return claim.replace("(requested OR NOT $3)", "requested AND $3");
+  }
+
+  /// Adapts a statement that claims repairs.
+  private static String adapt(String claim, ClaimHeals request, boolean uploads) {
+    var sql = uploads ? claim.replace(UploadTasks.IS_REPAIR, UploadTasks.IS_UPLOAD) : claim;
+    return request.onDemandOnly() ? requestedOnly(sql) : sql;
   }
 
   private final Database db;
@@ -204,34 +211,48 @@ public final class HealClaimRepository {
 
   private static Future<ClaimedHeals> claim(SqlConnection tx, ClaimHeals request) {
     Database.preferIndexOrder(tx);
-    return Database.run(
-            tx,
-            request.onDemandOnly() ? CLAIM_REQUESTED : CLAIM,
-            request.owner(),
-            (double) request.leaseMillis(),
-            request.onDemandOnly(),
-            (long) Math.min(request.max(), MAX_CLAIMS),
-            request.heldTaskIds() == null ? null : request.heldTaskIds().toArray(Long[]::new))
-        .compose(rows -> {
-          var ids = SqlRows.longs(rows);
+    var repairs = claimIds(tx, request, false, request.max());
+    var uploads = claimIds(tx, request, true, Objects.requireNonNullElse(request.maxUploads(), 0));
+    return Future.all(repairs, uploads)
+        .compose(_ -> {
+          var ids = new ArrayList<>(repairs.result());
+          ids.addAll(uploads.result());
           if (ids.isEmpty()) {
             // The lock on the session is all that was written.
             Database.useAsyncCommit(tx);
             return Future.succeededFuture(new ClaimedHeals(List.of()));
           }
-          return claimPacked(tx, request, rows)
-              .compose(packedIds -> {
-                ids.addAll(packedIds);
-                return loadTasks(tx, ids, request.absentAfterMillis());
-              });
+          return loadTasks(tx, ids, request.absentAfterMillis());
         });
+  }
+
+  private static Future<List<Long>> claimIds(
+      SqlConnection tx, ClaimHeals request, boolean uploads, int max) {
+    if (max < 1) {
+      return Future.succeededFuture(List.of());
+    }
+    return Database.run(
+            tx,
+            adapt(CLAIM, request, uploads),
+            request.owner(),
+            (double) request.leaseMillis(),
+            request.onDemandOnly(),
+            (long) Math.min(max, MAX_CLAIMS),
+            request.heldTaskIds() == null ? null : request.heldTaskIds().toArray(Long[]::new))
+        .compose(rows ->
+            claimPacked(tx, request, uploads, rows)
+                .map(packedIds -> {
+                  var ids = SqlRows.longs(rows);
+                  ids.addAll(packedIds);
+                  return ids;
+                }));
   }
 
   /// The search reads thousands of rows, so it runs only when a packed segment has reached the head
   /// of the queue.
   private static Future<List<Long>> claimPacked(
-      SqlConnection tx, ClaimHeals request, RowSet<Row> claimed) {
-    var max = request.maxPacked();
+      SqlConnection tx, ClaimHeals request, boolean uploads, RowSet<Row> claimed) {
+    var max = uploads ? Integer.valueOf(MAX_PACKED_CLAIMS) : request.maxPacked();
     if (max == null
         || max < 1
         || claimed.stream().noneMatch(row -> Boolean.TRUE.equals(row.getBoolean("packed")))) {
@@ -239,7 +260,7 @@ public final class HealClaimRepository {
     }
     return Database.run(
             tx,
-            request.onDemandOnly() ? requestedOnly(CLAIM_PACKED) : CLAIM_PACKED,
+            adapt(CLAIM_PACKED, request, uploads),
             request.owner(),
             (double) request.leaseMillis(),
             request.onDemandOnly(),

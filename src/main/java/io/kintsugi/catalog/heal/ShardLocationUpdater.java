@@ -12,6 +12,7 @@ import io.kintsugi.catalog.changelog.format.ShardChanges.LocationsMoved;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.PackDeletionFence;
 import io.kintsugi.catalog.object.WriteSessionRepository;
@@ -129,10 +130,11 @@ public final class ShardLocationUpdater {
   static final String REFRESH_PACKED =
       """
       UPDATE segment s SET packed = n.packed
-        FROM (SELECT bool_and(container IS NOT NULL) AS packed FROM location
+        FROM (SELECT bool_and(container IS NOT NULL OR %s) AS packed FROM location l
                WHERE write_id = $1) n
        WHERE s.write_id = $1 AND s.packed <> n.packed
-      """;
+      """
+          .formatted(UploadTasks.IS_DEFERRED);
 
   private final Database db;
 

@@ -107,7 +107,7 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(segment.footerSha256())),
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
-          segment.locations().stream().allMatch(location -> location.packed() != null),
+          isPacked(segment),
           segment.format(),
           created);
       for (var location : segment.locations()) {
@@ -124,6 +124,12 @@ public final class SegmentRowMapper {
             location.durable());
       }
     }
+  }
+
+  /// A deferred copy of a packed segment will be packed too.
+  static boolean isPacked(Segment segment) {
+    return segment.locations().stream()
+        .allMatch(location -> location.packed() != null || location.deferred());
   }
 
   public Future<Void> insert(SqlClient client) {

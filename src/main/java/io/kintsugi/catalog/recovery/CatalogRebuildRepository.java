@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.MissingRowQuery;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
+import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.origin.RecordedOriginRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -84,12 +85,14 @@ public final class CatalogRebuildRepository {
   private static final String ENQUEUE_MISSED_SHARDS =
       """
       WITH missed AS (
-        SELECT s.write_id, s.m - count(*) AS redundancy
+        SELECT s.write_id, s.m - count(*) AS redundancy, bool_and(%s) AS upload
           FROM segment s JOIN location l USING (write_id)
          WHERE s.live AND l.state = 'missed' GROUP BY s.write_id, s.m
       ), task AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-        SELECT write_id, 'write', p.priority, 'RealTime', redundancy
+        SELECT write_id, 'write', CASE WHEN upload THEN 0 ELSE p.priority END,
+               CASE WHEN upload THEN 'Background' ELSE 'RealTime' END,
+               redundancy + CASE WHEN upload THEN %d ELSE 0 END
           FROM missed, heal_priority p WHERE p.class = 'standard'
         ON CONFLICT DO NOTHING RETURNING task_id, write_id
       )
@@ -97,7 +100,8 @@ public final class CatalogRebuildRepository {
       SELECT t.task_id, l.shard_index, l.attempt_id, l.origin_id, 'MISSING', false,
              'not flushed when it was written', 0
         FROM task t JOIN location l USING (write_id) WHERE l.state = 'missed'
-      """;
+      """
+          .formatted(UploadTasks.IS_DEFERRED, UploadTasks.RANK);
 
   /// After an accepted gap, the journal restarts with a snapshot.
   private static final String TRUNCATE_BEFORE_GAP =

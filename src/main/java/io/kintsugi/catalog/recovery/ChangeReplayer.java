@@ -251,7 +251,8 @@ public final class ChangeReplayer {
     var quota = Objects.requireNonNullElse(bucket.quota(), new StoredQuota(null, null));
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
-            + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10 WHERE name = $1",
+            + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10,"
+            + " remote_writes = $11, remote_backlog_bytes = $12 WHERE name = $1",
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),
@@ -261,7 +262,9 @@ public final class ChangeReplayer {
         bucket.version(),
         bucket.versioning(),
         quota.maxBytes(),
-        quota.maxObjects());
+        quota.maxObjects(),
+        bucket.remoteWrites(),
+        bucket.remoteBacklogBytes());
   }
 
   private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {

@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.Segment;
 import io.kintsugi.format.StoragePaths;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -160,10 +161,16 @@ public final class PartitionScanRepository {
               row.getString("key"),
               version == null ? null : SqlIds.hex(version),
               row.getInteger("segments"),
-              requireNonNull(segments.get(owner.getKey())),
+              withoutDeferredShards(requireNonNull(segments.get(owner.getKey()))),
               row.getOffsetDateTime("created").toInstant()));
     }
     return new ShardRows(page, null);
+  }
+
+  /// A deferred shard is neither damaged nor there to be checked.
+  private static Segment withoutDeferredShards(Segment segment) {
+    return segment.withLocations(
+        segment.locations().stream().filter(location -> !location.deferred()).toList());
   }
 
   public Future<EmptyResponse> recordVerified(RecordVerified request) {

@@ -72,7 +72,12 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
 
   private int put(String name, JsonNode body) {
     var data = api().put(bucketPath(name), body, null);
-    return printBuckets(data, List.of(data));
+    int exitCode = printBuckets(data, List.of(data));
+    var effect = data.at("/remote_writes/effect");
+    if (effect.isTextual()) {
+      err().println("kintsugi: note: " + effect.asText());
+    }
+    return exitCode;
   }
 
   private static String bucketPath(String name) {
@@ -142,6 +147,21 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     private @Nullable String onShortage;
 
     @Option(
+        names = "--remote-writes",
+        paramLabel = "MODE",
+        description =
+            "When to upload shards to remote origins after the write: defer (the default; if local"
+                + " origins hold a spare shard), wait (never) or defer-without-spare (even if one"
+                + " failed disk would lose the object until then).")
+    private @Nullable String remoteWrites;
+
+    @Option(
+        names = "--remote-backlog",
+        paramLabel = "SIZE",
+        description = "Writes wait for remote origins beyond this backlog; 10GB by default.")
+    private @Nullable String remoteBacklog;
+
+    @Option(
         names = "--quota",
         paramLabel = "SIZE",
         description = "Limit on the size of all versions, such as 500GB or 2TiB, or 'none'.")
@@ -176,6 +196,12 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
       }
       if (onShortage != null) {
         body.put("on_shortage", onShortage);
+      }
+      if (remoteWrites != null) {
+        body.withObjectProperty("remote_writes").put("mode", remoteWrites);
+      }
+      if (remoteBacklog != null) {
+        body.withObjectProperty("remote_writes").put("max_backlog_bytes", remoteBacklog);
       }
       if (quotaBytes != null) {
         body.withObjectProperty("quota").put("max_bytes", quotaBytes);

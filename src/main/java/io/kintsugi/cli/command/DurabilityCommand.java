@@ -66,11 +66,25 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
       table.print(out, indent);
     }
     for (var bucket : durability.path("buckets")) {
+      long uploading = bucket.at("/awaiting_upload/objects").asLong();
+      if (uploading > 0) {
+        out.printf(
+            "%sUPLOADING in %s: %d %s (%s) not yet on remote origins%n",
+            indent,
+            bucket.path("bucket").asText(),
+            uploading,
+            uploading == 1 ? "object" : "objects",
+            UnitFormat.bytes(bucket.at("/awaiting_upload/bytes").asLong()));
+      }
       if (bucket.hasNonNull("warning")) {
         out.printf(
             "%sUNKNOWN in %s: %s%n",
             indent, bucket.path("bucket").asText(), bucket.path("warning").asText());
       }
+    }
+    long backlogBytes = durability.at("/upload_backlog/bytes").asLong();
+    if (backlogBytes > 0) {
+      out.println(indent + "Upload backlog: " + UnitFormat.bytes(backlogBytes));
     }
   }
 }

@@ -158,7 +158,13 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
     return losses < 0
         ? "UNREADABLE objects in bucket " + weakest + "; see 'kintsugi durability'"
-        : "survives %d further shard %s (weakest bucket: %s)"
-            .formatted(losses, losses == 1 ? "loss" : "losses", weakest);
+        : "survives %d further shard %s (weakest bucket: %s)%s"
+            .formatted(
+                losses, losses == 1 ? "loss" : "losses", weakest, describeBacklog(durability));
+  }
+
+  private static String describeBacklog(JsonNode durability) {
+    long bytes = durability.at("/upload_backlog/bytes").asLong();
+    return bytes == 0 ? "" : "; " + UnitFormat.bytes(bytes) + " to upload to remote origins";
   }
 }

@@ -8,6 +8,8 @@ import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.RemoteWriteMode;
+import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -77,6 +79,7 @@ public final class CatalogContract {
   /// @param warning a message for operators if the layout has no redundancy
   /// @param version incremented by each update of the settings; used as the REST ETag
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
+  /// @param remoteWrites null for the default
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -88,7 +91,12 @@ public final class CatalogContract {
       long version,
       @Nullable String versioning,
       BucketQuota quota,
-      BucketUsage usage) {
+      BucketUsage usage,
+      @Nullable RemoteWritePolicy remoteWrites) {
+    public RemoteWritePolicy remoteWritePolicy() {
+      return remoteWrites == null ? RemoteWritePolicy.DEFAULT : remoteWrites;
+    }
+
     public Bucket(
         String name,
         ErasureLayout layout,
@@ -109,7 +117,8 @@ public final class CatalogContract {
           version,
           null,
           BucketQuota.NONE,
-          BucketUsage.ZERO);
+          BucketUsage.ZERO,
+          null);
     }
   }
 
@@ -163,7 +172,20 @@ public final class CatalogContract {
       @Nullable String onShortage,
       @Nullable Long ifVersion,
       @Nullable String versioning,
-      @Nullable QuotaChange quota) {
+      @Nullable QuotaChange quota,
+      @Nullable RemoteWritesChange remoteWrites) {
+    public UpdateBucket(
+        String name,
+        @Nullable ErasureLayout layout,
+        @Nullable String bucketClass,
+        @Nullable PlacementStrategy strategy,
+        @Nullable String onShortage,
+        @Nullable Long ifVersion,
+        @Nullable String versioning,
+        @Nullable QuotaChange quota) {
+      this(name, layout, bucketClass, strategy, onShortage, ifVersion, versioning, quota, null);
+    }
+
     public UpdateBucket(
         String name,
         @Nullable ErasureLayout layout,
@@ -191,6 +213,10 @@ public final class CatalogContract {
   public record QuotaChange(@Nullable Long maxBytes, @Nullable Long maxObjects) {
     public static final long NO_LIMIT = 0;
   }
+
+  /// Changes the non-null parts of a [RemoteWritePolicy].
+  public record RemoteWritesChange(
+      @Nullable RemoteWriteMode mode, @Nullable Long maxBacklogBytes) {}
 
   /// Deletes a bucket and aborts its open multipart uploads. Fails with CONFLICT
   /// (`what=bucket-not-empty`) if it contains any version or delete marker.
@@ -489,6 +515,13 @@ public final class CatalogContract {
     }
   }
 
+  /// The objects of a bucket that have deferred shards.
+  ///
+  /// @param otherwiseIntact those that lack no other redundancy and whose remote origins are up
+  public record AwaitingUpload(long objects, long bytes, long otherwiseIntact) {
+    public static final AwaitingUpload NONE = new AwaitingUpload(0, 0, 0);
+  }
+
   /// The remaining redundancy of one bucket.
   ///
   /// @param survivesLosses how many more losses the weakest object tolerates; negative if an object
@@ -503,6 +536,7 @@ public final class CatalogContract {
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
   /// @param encryptsByDefault whether the bucket has a default encryption
   /// @param untaggedBytes the data in shards without block tags
+  /// @param awaitingUpload null in the reports of earlier releases
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -515,7 +549,13 @@ public final class CatalogContract {
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       boolean encryptsByDefault,
-      long untaggedBytes) {
+      long untaggedBytes,
+      @Nullable AwaitingUpload awaitingUpload) {
+    /// Returns the objects with deferred shards, which count as redundancy only once uploaded.
+    public AwaitingUpload uploads() {
+      return awaitingUpload == null ? AwaitingUpload.NONE : awaitingUpload;
+    }
+
     public BucketDurability(
         String bucket,
         ErasureLayout layout,
@@ -537,7 +577,8 @@ public final class CatalogContract {
           null,
           null,
           false,
-          0);
+          0,
+          null);
     }
 
     public BucketDurability {

@@ -55,6 +55,11 @@ public final class CatalogHealContract {
       new RpcMethod<>(
           "catalog.call.remap-priorities.v1", RemapPriorities.class, EmptyResponse.class);
 
+  /// Fails with UNAVAILABLE while the counters are far behind.
+  public static final RpcMethod<GetUploadBacklog, UploadBacklog> GET_UPLOAD_BACKLOG =
+      new RpcMethod<>(
+          "catalog.call.get-upload-backlog.v1", GetUploadBacklog.class, UploadBacklog.class);
+
   /// Damage observed on one shard.
   ///
   /// @param attemptId identifies the checked copy; the report is ignored if that copy has been
@@ -171,6 +176,8 @@ public final class CatalogHealContract {
   ///   a batch; null for none. Applies only if one of the first `max` tasks is packed.
   /// @param absentAfterMillis a shard that has been unreachable this long on a reachable origin is
   ///   returned as ABSENT; null disables this
+  /// @param maxUploads the number of uploads of deferred shards, which do not count towards `max`
+  ///   and are batched regardless of `maxPacked`; null for none
   public record ClaimHeals(
       String owner,
       int max,
@@ -178,7 +185,8 @@ public final class CatalogHealContract {
       boolean onDemandOnly,
       @Nullable List<Long> heldTaskIds,
       @Nullable Integer maxPacked,
-      @Nullable Long absentAfterMillis) {
+      @Nullable Long absentAfterMillis,
+      @Nullable Integer maxUploads) {
     public ClaimHeals {
       heldTaskIds = heldTaskIds == null ? null : List.copyOf(heldTaskIds);
     }
@@ -191,6 +199,18 @@ public final class CatalogHealContract {
         boolean onDemandOnly,
         @Nullable List<Long> heldTaskIds) {
       this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null);
+    }
+
+    /// Claims no uploads.
+    public ClaimHeals(
+        String owner,
+        int max,
+        long leaseMillis,
+        boolean onDemandOnly,
+        @Nullable List<Long> heldTaskIds,
+        @Nullable Integer maxPacked,
+        @Nullable Long absentAfterMillis) {
+      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, maxPacked, absentAfterMillis, null);
     }
   }
 
@@ -322,6 +342,11 @@ public final class CatalogHealContract {
       HealMode mode,
       HealCause cause,
       @Nullable Instant started) {}
+
+  public record GetUploadBacklog() {}
+
+  /// The deferred shards of the pool, including those of uploaded parts.
+  public record UploadBacklog(long shards, long bytes) {}
 
   public record GetHealQueue() {}
 

@@ -20,6 +20,20 @@ public record ShardLocation(
     String incarnation,
     @JsonProperty("landed") boolean durable,
     @Nullable PackLocation packed) {
+  /// Takes the place of the incarnation of a deferred shard. It matches no origin, so there is
+  /// nothing to read or to delete.
+  public static final String DEFERRED = "deferred";
+
+  /// Creates the location of a shard that will be uploaded after its write was acknowledged.
+  public static ShardLocation ofDeferred(int index, String attemptId, String originId) {
+    return new ShardLocation(index, attemptId, originId, DEFERRED, false);
+  }
+
+  /// Returns whether the shard is absent by design, and not because its write failed.
+  public boolean deferred() {
+    return incarnation.equals(DEFERRED);
+  }
+
   /// Creates the location of a standalone shard file.
   public ShardLocation(
       int index, String attemptId, String originId, String incarnation, boolean durable) {

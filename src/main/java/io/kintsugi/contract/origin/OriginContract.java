@@ -430,7 +430,13 @@ public final class OriginContract {
   /// A chosen origin.
   ///
   /// @param group the node or zone whose loss the segment must survive; null on a single node
-  public record OriginRef(String originId, String incarnation, @Nullable String group) {
+  /// @param remote whether the origin is slow or metered; null means false
+  public record OriginRef(
+      String originId, String incarnation, @Nullable String group, @Nullable Boolean remote) {
+    public OriginRef(String originId, String incarnation, @Nullable String group) {
+      this(originId, incarnation, group, null);
+    }
+
     public OriginRef(String originId, String incarnation) {
       this(originId, incarnation, null);
     }

@@ -45,7 +45,12 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
       @Nullable String targetOriginId) {
     double totalLiveBytes = 0;
     double totalCapacity = 0;
-    var writable = origins.stream().filter(OriginRank::acceptsShards).toList();
+    // The fair share of a cloud without a capacity would be everything.
+    var writable =
+        origins.stream()
+            .filter(OriginRank::acceptsShards)
+            .filter(origin -> !origin.remote() || origin.reportsCapacity())
+            .toList();
     for (var origin : writable) {
       totalLiveBytes += usageOf(usage, origin).liveBytes();
       totalCapacity += capacityBytes(usage, origin);
@@ -114,13 +119,30 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
             .filter(shard -> !shard.equals(from))
             .map(shard -> shard.location().originId())
             .toList();
+    boolean mayBeRemote = mayBeRemote(from, shards, origins, parity);
     return origins.stream()
+        .filter(origin -> mayBeRemote || !origin.remote())
         .filter(origin -> parity == 0 || topology.countInGroupOf(origin.id(), holders) < parity)
         .filter(origin ->
             !occupiedDomains.contains(origin.domain()) && OriginRank.acceptsShards(origin))
         .filter(origin -> deficit.getOrDefault(origin.id(), 0L) * 2 >= Math.max(1, bytes))
         .max(Comparator.comparingLong(origin -> deficit.getOrDefault(origin.id(), 0L)))
         .map(to -> new Move(from.index(), to));
+  }
+
+  /// Only parity moves from a local origin to a remote one, and only if a local spare shard
+  /// remains.
+  private static boolean mayBeRemote(
+      ShardObservation moved,
+      Collection<ShardObservation> shards,
+      Collection<OriginState> origins,
+      int parity) {
+    var remoteShards =
+        shards.stream()
+            .filter(shard -> origins.stream().anyMatch(o -> o.remote() && isStoredOn(shard, o)))
+            .toList();
+    return remoteShards.contains(moved)
+        || (moved.index() >= shards.size() - parity && remoteShards.size() + 1 < parity);
   }
 
   private static boolean isStoredOn(ShardObservation shard, OriginState origin) {

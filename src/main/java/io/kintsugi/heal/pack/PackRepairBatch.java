@@ -103,7 +103,7 @@ public final class PackRepairBatch {
     var items = new ArrayList<PackRepairItem>();
     for (var repair : repairs) {
       if (!repair.isAborted()) {
-        items.add(new PackRepairItem(repair));
+        items.add(new PackRepairItem(repair, origins));
       }
     }
     var verified = new ArrayList<PackRepairItem>();

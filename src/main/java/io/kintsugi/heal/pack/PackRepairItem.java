@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.kintsugi.heal.repair.ShardObservation;
 import java.util.ArrayList;
@@ -28,11 +29,11 @@ final class PackRepairItem {
   /// New records by shard index; cleared once they have been sent.
   Map<Integer, byte[]> rebuiltRecords = Map.of();
 
-  PackRepairItem(SegmentRepair repair) {
+  PackRepairItem(SegmentRepair repair, Map<String, OriginState> origins) {
     this.repair = repair;
     segment = repair.claim().task().segment();
     damagedIndexes = PackRepairPlan.damagedIndexes(repair.claim());
-    source = PackRepairPlan.chooseSource(repair.claim());
+    source = PackRepairPlan.chooseSource(repair.claim(), origins);
   }
 
   PackLocation sourcePackLocation() {

@@ -1,9 +1,11 @@
 package io.kintsugi.heal.pack;
 
+import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ErasureGeometry;
@@ -16,6 +18,7 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.heal.repair.HealClaim;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -29,7 +32,7 @@ public final class PackRepairPlan {
   private PackRepairPlan() {}
 
   /// Returns whether the segment is small, replicated and fully packed, with some but not all
-  /// copies reported as damaged.
+  /// copies reported as damaged or deferred.
   public static boolean isBatchable(HealClaim claim) {
     var segment = claim.task().segment();
     var layout = segment.layout();
@@ -39,7 +42,8 @@ public final class PackRepairPlan {
     }
     var indexes = new HashSet<Integer>();
     for (var location : segment.locations()) {
-      if (!location.durable() || location.packed() == null) {
+      boolean upload = location.deferred() && damagedIndexes(claim).contains(location.index());
+      if (!upload && (!location.durable() || location.packed() == null)) {
         return false;
       }
       indexes.add(location.index());
@@ -52,12 +56,15 @@ public final class PackRepairPlan {
     return claim.task().knownDamage().stream().map(Damage::shardIndex).collect(Collectors.toSet());
   }
 
-  /// Returns the first copy that was not reported as damaged.
-  static ShardLocation chooseSource(HealClaim claim) {
+  /// Returns the best-ranked copy that was not reported as damaged.
+  static ShardLocation chooseSource(HealClaim claim, Map<String, OriginState> origins) {
     var damagedIndexes = damagedIndexes(claim);
     return claim.task().segment().locations().stream()
         .filter(location -> !damagedIndexes.contains(location.index()))
-        .findFirst()
+        .min(
+            Comparator.comparing(
+                (ShardLocation location) -> OriginRank.of(origins.get(location.originId())),
+                OriginRank::compareIgnoringLatency))
         .orElseThrow();
   }
 

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,18 @@ public record HealClaim(HealTask task, WriteSession session) {
   /// Returns whether the task repairs reported damage in the background, with no caller waiting.
   public boolean isRoutineRepair() {
     return task.cause().isDamage() && !isEmergency() && task.mode() != HealMode.ON_DEMAND;
+  }
+
+  /// Returns whether the task only uploads deferred shards.
+  public boolean isUpload() {
+    var deferredIds =
+        task.segment().locations().stream()
+            .filter(ShardLocation::deferred)
+            .map(ShardLocation::attemptId)
+            .toList();
+    return task.cause() == HealCause.WRITE
+        && !task.knownDamage().isEmpty()
+        && task.knownDamage().stream().allMatch(damage -> deferredIds.contains(damage.attemptId()));
   }
 
   public boolean isEmergency() {

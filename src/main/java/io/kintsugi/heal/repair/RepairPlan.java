@@ -40,11 +40,12 @@ sealed interface RepairPlan {
   /// Too many shards are lost, even if all unavailable ones return.
   record Unrecoverable(String reason) implements RepairPlan {}
 
-  /// Prefers healthy shards, then fully verified ones, then better-ranked origins, then data over
-  /// parity.
+  /// Prefers healthy shards, then local ones, then fully verified ones, then better-ranked origins,
+  /// then data over parity.
   private static Comparator<ShardObservation> bestSourceFirst(
       Function<ShardObservation, OriginRank> ranks) {
     return Comparator.comparing((ShardObservation shard) -> !shard.isHealthy())
+        .thenComparing(shard -> ranks.apply(shard).remote())
         .thenComparing(shard -> !shard.deep())
         .thenComparing(ranks, OriginRank::compareIgnoringLatency)
         .thenComparingInt(ShardObservation::index);

@@ -9,6 +9,8 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /// The restripe step of a [SegmentRepair]: requests that the object service rewrite a segment in
@@ -19,7 +21,7 @@ final class RestripeTask {
   private final BooleanSupplier aborted;
   private final HealTask task;
   private final SegmentShardSet shards;
-  private boolean hashesVerified;
+  private final Set<Integer> verifiedIndexes = new HashSet<>();
   private boolean unneeded;
 
   RestripeTask(
@@ -48,17 +50,20 @@ final class RestripeTask {
       return Future.succeededFuture(
           new RepairStep.Retry("too few shards can be read now to restripe the segment"));
     }
-    var overBudget =
-        shards.findBudgetObstacle(
-            shards.observations().stream().map(ShardObservation::index).toList());
+    var needed =
+        shards.observations().stream()
+            .filter(shard -> !isOmitted(shard))
+            .map(ShardObservation::index)
+            .toList();
+    var overBudget = shards.findBudgetObstacle(needed);
     if (overBudget != null) {
       return Future.succeededFuture(new RepairStep.Retry(overBudget));
     }
-    if (!hashesVerified) {
+    var unverified = needed.stream().filter(index -> !verifiedIndexes.contains(index)).toList();
+    if (!unverified.isEmpty()) {
       // Restriping computes new checksums, which would hide existing corruption permanently.
-      hashesVerified = true;
-      var all = shards.observations().stream().map(ShardObservation::index).toList();
-      return shards.verifyFully(all).map(_ -> new RepairStep.Replan());
+      verifiedIndexes.addAll(unverified);
+      return shards.verifyFully(unverified).map(_ -> new RepairStep.Replan());
     }
     var version = task.versionId();
     if (version == null) {
@@ -66,7 +71,7 @@ final class RestripeTask {
     }
     var sources =
         shards.allCopies().stream()
-            .filter(ShardObservation::isHealthy)
+            .filter(copy -> copy.isHealthy() && !isOmitted(copy))
             .map(ShardObservation::location)
             .toList();
     var segment = task.segment().withLocations(sources);
@@ -76,14 +81,29 @@ final class RestripeTask {
             .distinct()
             .map(origin -> throttle.acquireRead(origin, segment.shardBytes()))
             .toList();
+    long readable = sources.stream().map(ShardLocation::index).distinct().count();
     var request =
         new RestripeSegment(
-            task.bucket(), task.key(), version, segment, task.taskId(), task.attempt());
+            task.bucket(),
+            task.key(),
+            version,
+            segment,
+            task.taskId(),
+            task.attempt(),
+            (int) (shards.healthyCount() - readable));
     return Future.all(permits)
         .compose(_ ->
             aborted.getAsBoolean()
                 ? Future.succeededFuture(new RepairStep.Replan())
                 : restripe(request));
+  }
+
+  /// Remote shards are not read if the local ones suffice. Under Replicated, the object service
+  /// needs to know all copies.
+  private boolean isOmitted(ShardObservation copy) {
+    return shards.isRemote(copy)
+        && task.strategy() != PlacementStrategy.REPLICATED
+        && shards.healthyLocalIndexes().size() >= task.segment().layout().k();
   }
 
   private Future<RepairStep> restripe(RestripeSegment request) {

@@ -247,7 +247,9 @@ public final class SegmentRepair {
     }
     CrashPoint.HEAL_BUILT.hit();
     var written = outcome.written();
-    return policy.healVerificationRequired()
+    // Like any first write of a shard, an upload is not read back.
+    boolean uploaded = written.stream().allMatch(t -> shards.get(t.index()).location().deferred());
+    return policy.healVerificationRequired() && !uploaded
         ? readBack(written).compose(verified -> commit(verified, true))
         : commit(written, false);
   }
@@ -295,7 +297,7 @@ public final class SegmentRepair {
             .map(target ->
                 new ShardMove(shards.replacedAttemptId(target.index()), target.location()))
             .toList();
-    return repaired.isEmpty()
+    return repaired.isEmpty() && !claim.isUpload()
         ? committer.commitBatched(
             shards, moves, timings(), () -> commitIndividually(verified, moves, wasReadBack))
         : commitIndividually(verified, moves, wasReadBack);
@@ -336,11 +338,24 @@ public final class SegmentRepair {
     return switch (step) {
       case RepairStep.Replan() -> planAndExecute();
       case RepairStep.Copy(var indexes, var destinations) ->
-          rebuild(indexes, indexes, destinations);
+          rebuild(chooseSourcesOfCopy(indexes), indexes, destinations);
       case RepairStep.Retry(var reason) -> retryLater(reason);
       case RepairStep.Succeed(var remark) -> succeed(remark);
       case RepairStep.SegmentDeleted() -> segmentDeleted();
     };
+  }
+
+  /// A shard that leaves a remote origin is decoded from local ones instead of being downloaded.
+  private List<Integer> chooseSourcesOfCopy(List<Integer> indexes) {
+    int k = segment.layout().k();
+    var local =
+        shards.healthyLocalIndexes().stream()
+            .filter(index -> !excludedShards.contains(index))
+            .limit(k)
+            .toList();
+    return local.size() == k && indexes.stream().map(shards::get).anyMatch(shards::isRemote)
+        ? local
+        : indexes;
   }
 
   // Deviations from the normal path

@@ -130,6 +130,18 @@ final class SegmentShardSet {
         .flatMap(index -> Stream.ofNullable(origins.get(get(index).location().originId())));
   }
 
+  boolean isRemote(ShardObservation shard) {
+    return rank(shard).remote();
+  }
+
+  /// Returns the indexes of the healthy shards that are not on remote origins.
+  List<Integer> healthyLocalIndexes() {
+    return observations.values().stream()
+        .filter(shard -> shard.isHealthy() && !isRemote(shard))
+        .map(ShardObservation::index)
+        .toList();
+  }
+
   List<ShardObservation> copies(int index) {
     return List.copyOf(copies.getOrDefault(index, List.of()));
   }

@@ -47,6 +47,10 @@ public final class ShardInspector {
 
   private Future<ShardObservation> observe(
       Segment segment, ShardLocation location, @Nullable OriginState origin, VerifyDepth depth) {
+    if (location.deferred()) {
+      return Future.succeededFuture(
+          ShardObservation.of(location, ShardStatus.UNKNOWN, false, "shard is yet to be uploaded"));
+    }
     var inferred = ShardObservation.inferFromMetadata(location, origin);
     if (inferred != null) {
       return Future.succeededFuture(inferred);

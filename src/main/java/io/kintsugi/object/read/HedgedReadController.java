@@ -111,6 +111,11 @@ public final class HedgedReadController {
     return tracker != null && tracker.isSlow(env.nanos());
   }
 
+  boolean isStalled(String originId) {
+    var origin = origins.find(originId);
+    return origin != null && origin.stalled();
+  }
+
   /// Returns whether both origins are reached through the same other node of a cluster.
   boolean shareRemoteNode(String originId, String otherOriginId) {
     var first = origins.find(originId);

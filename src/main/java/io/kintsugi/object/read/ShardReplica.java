@@ -11,6 +11,7 @@ final class ShardReplica {
   private final ShardLocation location;
   private final List<ShardBlockStream> streams = new ArrayList<>();
   private boolean suspect;
+  private boolean silent;
   private @Nullable ShardStatus failureStatus;
 
   ShardReplica(ShardLocation location) {
@@ -21,6 +22,7 @@ final class ShardReplica {
   ShardReplica withoutStreams() {
     var copy = new ShardReplica(location);
     copy.suspect = suspect;
+    copy.silent = silent;
     copy.failureStatus = failureStatus;
     return copy;
   }
@@ -55,6 +57,16 @@ final class ShardReplica {
 
   boolean isSuspect() {
     return suspect;
+  }
+
+  /// Records that a read took so long that a remote origin is the better source.
+  void markSilent() {
+    suspect = true;
+    silent = true;
+  }
+
+  boolean isSilent() {
+    return silent;
   }
 
   void markUnreadable(ShardStatus status) {

@@ -13,6 +13,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -30,10 +31,16 @@ import org.jspecify.annotations.Nullable;
 /// The reader selects sources again whenever a block fails, is late or fails verification, and
 /// decodes as soon as all selected blocks are present. If too few shards remain, it retries the
 /// unresponsive ones before it fails.
+///
+/// Remote origins are slow or metered, so they are held in reserve while `k` local shards respond.
+/// A local read that is merely late is not hedged to them.
 final class StripeReader {
   /// When most reads are slow, this node is probably the bottleneck, so they are replaced only
   /// after this multiple of the slow-read timeout.
   private static final int ALL_SLOW_TIMEOUT_FACTOR = 4;
+
+  /// A remote origin replaces a local read only after this multiple of the slow-read timeout.
+  private static final int REMOTE_TIMEOUT_FACTOR = 4;
 
   private final RuntimeEnvironment env;
   private final HedgedReadController hedging;
@@ -65,6 +72,7 @@ final class StripeReader {
   private RuntimeEnvironment.@Nullable Timer hedgeTimer;
   private int streamsOpened;
   private int retries;
+  private boolean remoteInReserve;
   private boolean backingOff;
   private boolean busy;
   private boolean changed;
@@ -107,7 +115,7 @@ final class StripeReader {
               .filter(replica -> segment.isReadable(replica) && !failed.containsKey(replica))
               .collect(
                   Collectors.toMap(replica -> replica.location().attemptId(), replica -> replica));
-      var candidates = usable.values().stream().map(this::toCandidate).toList();
+      var candidates = selectCandidates(usable.values());
       switch (ReadSourceSelection.choose(k, firstShard, lastShard, candidates, explore)) {
         case ReadSourceSelection.Direct(var shards) -> readOrDecode(shards, usable);
         case ReadSourceSelection.Rebuild(var shards) -> readOrDecode(shards, usable);
@@ -116,8 +124,38 @@ final class StripeReader {
     }
   }
 
+  private List<ReadSourceSelection.Candidate> selectCandidates(Collection<ShardReplica> usable) {
+    remoteInReserve =
+        usable.stream().anyMatch(this::isRemote)
+            && usable.stream()
+                    .filter(this::isResponsiveAndLocal)
+                    .mapToInt(replica -> replica.location().index())
+                    .distinct()
+                    .count()
+                >= k;
+    return usable.stream()
+        .filter(replica -> !remoteInReserve || !isRemote(replica) || arrived.containsKey(replica))
+        .map(this::toCandidate)
+        .toList();
+  }
+
+  private boolean isRemote(ShardReplica replica) {
+    return ratingOf(replica).rank().remote();
+  }
+
+  private boolean isResponsiveAndLocal(ShardReplica replica) {
+    return !isRemote(replica)
+        && !replica.isSilent()
+        && ratingOf(replica).rank().tier() != OriginRank.Tier.UNHEALTHY
+        && !hedging.isStalled(replica.location().originId());
+  }
+
+  private OriginRating ratingOf(ShardReplica replica) {
+    return ratings.computeIfAbsent(replica, _ -> rateOrigin(replica.location().originId()));
+  }
+
   private ReadSourceSelection.Candidate toCandidate(ShardReplica replica) {
-    var rating = ratings.computeIfAbsent(replica, _ -> rateOrigin(replica.location().originId()));
+    var rating = ratingOf(replica);
     return new ReadSourceSelection.Candidate(
         replica.location().index(),
         replica.location().attemptId(),
@@ -249,9 +287,9 @@ final class StripeReader {
     }
     long delayNanos = Long.MAX_VALUE;
     for (var replica : pendingReplicas()) {
-      if (!replaced.contains(replica)) {
+      if (!replaced.contains(replica) || remoteInReserve) {
         long limit =
-            late.contains(replica)
+            late.contains(replica) || replaced.contains(replica)
                 ? slowNanos
                 : hedging.hedgeDelayNanos(replica.location().originId());
         long waited = waitedNanos(replica);
@@ -267,11 +305,13 @@ final class StripeReader {
     hedgeTimer = null;
     for (var replica : pendingReplicas()) {
       if (!late.contains(replica)
+          && !replaced.contains(replica)
           && waitedNanos(replica) >= hedging.hedgeDelayNanos(replica.location().originId())) {
         hedge(replica);
       }
     }
     replaceSlow();
+    releaseRemoteReserve();
     scheduleHedgeTimer();
   }
 
@@ -302,6 +342,20 @@ final class StripeReader {
     if (!slow.isEmpty()
         && (minorityPending || env.nanos() - startedNanos > ALL_SLOW_TIMEOUT_FACTOR * slowNanos)) {
       int extraReads = replace(slow);
+      if (extraReads > 0) {
+        hedging.recordReplacements(extraReads);
+      }
+    }
+  }
+
+  private void releaseRemoteReserve() {
+    var silent =
+        pendingReplicas().stream()
+            .filter(replica -> waitedNanos(replica) >= REMOTE_TIMEOUT_FACTOR * slowNanos)
+            .toList();
+    if (remoteInReserve && !silent.isEmpty()) {
+      silent.forEach(ShardReplica::markSilent);
+      int extraReads = replace(silent);
       if (extraReads > 0) {
         hedging.recordReplacements(extraReads);
       }

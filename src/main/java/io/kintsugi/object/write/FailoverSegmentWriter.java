@@ -84,30 +84,33 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   private Future<Void> open(
       WriteId writeId, List<String> avoid, EtagHasher etagHasher, WriteFallback fallback) {
     return place(avoid)
-        .map(preferred -> {
-          if (failure != null) {
-            throw failure;
-          }
+        .compose(preferred -> {
           var placement =
               WriteLayoutDecision.orStalled(targetLayout, bucket.onShortage(), preferred);
           var write = WriteLayoutDecision.require(targetLayout, bucket.onShortage(), placement);
           CrashPoint.WRITE_PLACED.hit();
-          try {
-            writer =
-                new StripedSegmentWriter(
-                    context,
-                    draft(writeId, write.layout()),
-                    placement.origins(),
-                    write.quorum(),
-                    session,
-                    etagHasher,
-                    fallback);
-          } catch (IllegalArgumentException e) {
-            throw KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()))
-                .withCause(e);
-          }
-          return null;
-        });
+          var draft = draft(writeId, write.layout());
+          int minShards = Objects.requireNonNullElse(placement.requiredAcks(), 0);
+          return context
+              .remoteShards()
+              .plan(
+                  bucket.remoteWritePolicy(), draft, placement.origins(), write.quorum(), minShards)
+              .<Void>map(plan -> {
+                if (failure != null) {
+                  throw failure;
+                }
+                writer =
+                    new StripedSegmentWriter(context, draft, plan, session, etagHasher, fallback);
+                return null;
+              });
+        })
+        .recover(cause ->
+            Future.failedFuture(
+                cause instanceof IllegalArgumentException
+                    ? KintsugiException.of(
+                            FailureCode.INVALID_REQUEST, String.valueOf(cause.getMessage()))
+                        .withCause(cause)
+                    : cause));
   }
 
   private Future<Placement> place(Collection<String> avoid) {

@@ -42,8 +42,9 @@ public final class ObjectDataWriter {
     int degradedSegmentCount() {
       return (int)
           segments.stream()
-              .filter(
-                  segment -> segment.locations().stream().anyMatch(location -> !location.durable()))
+              .filter(segment ->
+                  segment.locations().stream()
+                      .anyMatch(location -> !location.durable() && !location.deferred()))
               .count();
     }
   }

@@ -13,4 +13,5 @@ public record SegmentWriterContext(
     PackPlacementCache packPlacements,
     PackWriteBatcher packBatcher,
     SlowShardMonitor slowShards,
+    RemoteShardPlanner remoteShards,
     ObjectReaderFactory readers) {}

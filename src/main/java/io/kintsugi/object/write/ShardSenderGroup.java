@@ -1,7 +1,6 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -29,13 +28,15 @@ final class ShardSenderGroup {
       SegmentWriterContext context,
       PartialManifest draft,
       List<ShardDestination> targets,
-      int quorum,
-      List<OriginRef> origins,
+      RemoteShardPlan plan,
       WriteFallback fallback) {
     env = context.env();
     config = context.config();
-    quorumTracker = new WriteQuorumTracker(context, draft, quorum, origins, fallback);
+    quorumTracker = new WriteQuorumTracker(context, draft, plan, fallback);
     for (var target : targets) {
+      if (quorumTracker.deferIfPlanned(target.location())) {
+        continue;
+      }
       var sender =
           new ShardSender(
               env, target.location(), target.name(), target.sizeBytes(), quorumTracker::evaluate);
@@ -52,8 +53,8 @@ final class ShardSenderGroup {
   /// Completes when every shard has accepted its data or failed. Fails if the quorum is lost.
   Future<Void> send(IntFunction<Buffer> dataByIndex) {
     var sent = new ArrayList<Future<Void>>();
-    for (int index = 0; index < senders.size(); index++) {
-      sent.add(senders.get(index).send(dataByIndex.apply(index)));
+    for (var sender : senders) {
+      sent.add(sender.send(dataByIndex.apply(sender.location().index())));
     }
     return Future.all(sent)
         .compose(_ ->
@@ -90,7 +91,11 @@ final class ShardSenderGroup {
   }
 
   private void checkStall(int index, long[] stalledNanos) {
-    int spare = quorumTracker.spareIncluding(senders.get(index).location().originId());
+    var sender = senders.get(index);
+    int spare =
+        quorumTracker.isAwaited(sender)
+            ? 0
+            : quorumTracker.spareIncluding(sender.location().originId());
     var peers = peerStallNanos(index, stalledNanos);
     var decision =
         StalledWriteDecision.decide(
@@ -100,7 +105,7 @@ final class ShardSenderGroup {
             config.stallMillis() * 1_000_000,
             config.stallFailMillis() * 1_000_000);
     if (decision != StalledWriteDecision.KEEP) {
-      senders.get(index).drop(KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled"));
+      sender.drop(KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled"));
     }
   }
 

@@ -24,6 +24,7 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -109,11 +110,26 @@ public final class SmallSegmentWriter implements SegmentSink {
         .compose(preferred -> {
           var placement = WriteLayoutDecision.orStalled(layout, bucket.onShortage(), preferred);
           var write = WriteLayoutDecision.require(layout, bucket.onShortage(), placement);
+          boolean retry = encoded != null;
           return encodeOnce(write.layout(), etag, partMd5)
-              .compose(
-                  replicas -> send(replicas, Math.max(quorum, write.quorum()), placement.origins()))
+              .compose(replicas ->
+                  plan(replicas.draft(), placement, Math.max(quorum, write.quorum()), retry)
+                      .compose(plan -> send(replicas, plan)))
               .map(this::toSegment);
         });
+  }
+
+  /// A retry defers nothing, because a remote copy may have to make up for a local one.
+  private Future<RemoteShardPlan> plan(
+      PartialManifest draft, Placement placement, int writeQuorum, boolean retry) {
+    var origins = placement.origins();
+    int minShards = Math.max(quorum, Objects.requireNonNullElse(placement.requiredAcks(), 0));
+    return retry
+        ? Future.succeededFuture(
+            RemoteShardPlan.undeferred(draft.geometry(), origins, writeQuorum).awaitRemote())
+        : context
+            .remoteShards()
+            .plan(bucket.remoteWritePolicy(), draft, origins, writeQuorum, minShards);
   }
 
   private Future<Placement> place() {
@@ -172,7 +188,7 @@ public final class SmallSegmentWriter implements SegmentSink {
 
   private record SentSegment(EncodedSegment encoded, List<ShardLocation> locations) {}
 
-  private Future<SentSegment> send(EncodedSegment replicas, int quorum, List<OriginRef> origins) {
+  private Future<SentSegment> send(EncodedSegment replicas, RemoteShardPlan plan) {
     if (failure != null) {
       return Future.failedFuture(failure);
     }
@@ -181,15 +197,16 @@ public final class SmallSegmentWriter implements SegmentSink {
         new WriteQuorumTracker(
             context,
             replicas.draft(),
-            quorum,
-            origins,
+            plan,
             lost -> canRetryWithout(lost, replicas.layout().shards()));
     quorumTracker = tracker;
     var senders = new ArrayList<PackedShardSender>();
     for (int index = 0; index < replicas.layout().shards(); index++) {
-      var shard = createSender(replicas.shards(), index, origins.get(index), tracker);
-      tracker.add(shard);
-      senders.add(shard);
+      var shard = createSender(replicas.shards(), index, plan.origins().get(index), tracker);
+      if (!tracker.deferIfPlanned(shard.location())) {
+        tracker.add(shard);
+        senders.add(shard);
+      }
     }
     senders.forEach(context.packBatcher()::add);
     tracker.markAllSent();
@@ -197,7 +214,7 @@ public final class SmallSegmentWriter implements SegmentSink {
         .outcome()
         .onSuccess(locations ->
             locations.stream()
-                .filter(location -> !location.durable())
+                .filter(location -> !location.durable() && !location.deferred())
                 .forEach(location -> context.packPlacements().avoid(location.originId())))
         .map(locations -> new SentSegment(replicas, locations));
   }

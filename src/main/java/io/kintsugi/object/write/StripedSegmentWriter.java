@@ -50,8 +50,7 @@ public final class StripedSegmentWriter implements SegmentSink {
   public StripedSegmentWriter(
       SegmentWriterContext context,
       PartialManifest draft,
-      List<OriginRef> origins,
-      int quorum,
+      RemoteShardPlan plan,
       WriteSession session,
       EtagHasher etagHasher,
       WriteFallback fallback) {
@@ -67,7 +66,7 @@ public final class StripedSegmentWriter implements SegmentSink {
     bufferedBlocks = shardBytes <= MAX_SINGLE_WRITE_BYTES ? new ArrayList<>() : null;
     senders =
         new ShardSenderGroup(
-            context, draft, createTargets(origins, session), quorum, origins, fallback);
+            context, draft, createTargets(plan.origins(), session), plan, fallback);
     senders.outcome().onFailure(cause -> failure = KintsugiException.from(cause));
     if (bufferedBlocks == null) {
       senders.send(index -> ZeroCopyBuffers.wrap(encoder.header(index).encodePadded()));

@@ -1,7 +1,6 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -12,11 +11,13 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,9 +33,11 @@ final class WriteQuorumTracker {
   private final RuntimeEnvironment env;
   private final DataPathConfig config;
   private final PartialManifest draft;
+  private final RemoteShardPlan plan;
   private final int quorum;
   private final GroupQuorum groupQuorum;
   private final List<ShardWrite> shards = new ArrayList<>();
+  private final List<ShardLocation> deferred = new ArrayList<>();
   private final Promise<List<ShardLocation>> outcome = Promise.promise();
   private final SlowShardMonitor slowShards;
   private final OriginStateCache originStates;
@@ -74,8 +77,7 @@ final class WriteQuorumTracker {
   WriteQuorumTracker(
       SegmentWriterContext context,
       PartialManifest draft,
-      int quorum,
-      List<OriginRef> origins,
+      RemoteShardPlan plan,
       WriteFallback fallback) {
     env = context.env();
     config = context.config();
@@ -83,8 +85,9 @@ final class WriteQuorumTracker {
     originStates = context.readers().origins();
     this.fallback = fallback;
     this.draft = draft;
-    this.quorum = quorum;
-    groupQuorum = GroupQuorum.of(draft.geometry(), quorum, origins);
+    this.plan = plan;
+    quorum = plan.quorum();
+    groupQuorum = GroupQuorum.of(draft.geometry(), quorum, plan.origins());
     outcome
         .future()
         .onComplete(_ -> {
@@ -99,6 +102,26 @@ final class WriteQuorumTracker {
 
   void add(ShardWrite shard) {
     shards.add(shard);
+  }
+
+  /// Records the shard as deferred if the plan says so. It must then not be written.
+  boolean deferIfPlanned(ShardLocation target) {
+    boolean planned = plan.deferred().contains(target.originId());
+    if (planned) {
+      deferred.add(ShardLocation.ofDeferred(target.index(), target.attemptId(), target.originId()));
+    }
+    return planned;
+  }
+
+  /// Returns whether the write waits for the shard although the quorum could do without it.
+  boolean isAwaited(ShardWrite shard) {
+    return plan.awaited().contains(shard.location().originId())
+        && !shard.isDurable()
+        && shard.failure() == null;
+  }
+
+  private int sentCount() {
+    return draft.geometry().n() - plan.deferred().size();
   }
 
   /// Completes when a quorum of shards is durable, or fails as soon as that is impossible.
@@ -126,10 +149,10 @@ final class WriteQuorumTracker {
     if (durable + failed == 0 && !allSent) {
       return;
     }
-    var counts = new WriteQuorum.ShardCounts(draft.geometry().n(), quorum, durable, failed);
+    var counts = new WriteQuorum.ShardCounts(sentCount(), quorum, durable, failed);
     long graceNanos = config.stragglerMillis() * 1_000_000;
     var decision = WriteQuorum.decide(counts, medianNanos(), graceNanos);
-    if (!groupQuorum.isMetBy(id -> !hasFailed(id))) {
+    if (!groupQuorum.isMetBy(this::mayHaveShard)) {
       decision =
           new WriteQuorum.Fail(
               "Write quorum not reached: the remaining shards would not survive the loss of a node");
@@ -162,7 +185,7 @@ final class WriteQuorumTracker {
   /// A second write would only make a shortage of space worse.
   private boolean canReadBack(int failed) {
     return fallback.readsBack()
-        && failed <= draft.geometry().m()
+        && sentCount() - failed >= draft.geometry().k()
         && shards.stream()
             .map(ShardWrite::failure)
             .noneMatch(failure -> failure != null && failure.is(FailureCode.STORAGE_ERROR));
@@ -238,9 +261,13 @@ final class WriteQuorumTracker {
 
   /// Returns how many more shards may fail if the one on this origin is among them.
   int spareIncluding(String originId) {
-    return groupQuorum.isMetBy(id -> !id.equals(originId) && !hasFailed(id))
-        ? new WriteQuorum.ShardCounts(draft.geometry().n(), quorum, 0, failedCount()).spare()
+    return groupQuorum.isMetBy(id -> !id.equals(originId) && mayHaveShard(id))
+        ? new WriteQuorum.ShardCounts(sentCount(), quorum, 0, failedCount()).spare()
         : 0;
+  }
+
+  private boolean mayHaveShard(String originId) {
+    return !plan.deferred().contains(originId) && !hasFailed(originId);
   }
 
   private boolean hasFailed(String originId) {
@@ -275,7 +302,7 @@ final class WriteQuorumTracker {
   }
 
   private void waitAtMost(long nanos) {
-    if (stragglerTimer == null) {
+    if (stragglerTimer == null && shards.stream().noneMatch(this::isAwaited)) {
       stragglerTimer = env.after(Duration.ofNanos(nanos), this::complete);
     }
   }
@@ -284,7 +311,10 @@ final class WriteQuorumTracker {
     var timeout =
         KintsugiException.of(
             FailureCode.TIMEOUT, "The shard was not durable within the straggler timeout");
-    outcome.tryComplete(shards.stream().map(ShardWrite::location).toList());
+    outcome.tryComplete(
+        Stream.concat(shards.stream().map(ShardWrite::location), deferred.stream())
+            .sorted(Comparator.comparingInt(ShardLocation::index))
+            .toList());
     for (var shard : shards) {
       if (shard.waitingNanos(env.nanos()) > 0) {
         // This write need not wait, but later ones should avoid a stalled origin.

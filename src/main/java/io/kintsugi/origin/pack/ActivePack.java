@@ -12,9 +12,13 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /// The pack file that an origin currently appends to. Offsets are allocated on the event loop, and
-/// one I/O thread at a time writes the data.
+/// one I/O thread at a time writes the data. If the backend cannot append, a pack ends with its
+/// first flush.
 public final class ActivePack {
   public static final long MAX_BYTES = 64L << 20;
+
+  /// Holds the largest request with its padding, and can be sent over a slow uplink in one task.
+  private static final long MAX_UPLOADED_BYTES = 5L << 20;
 
   /// Records are buffered up to this size per write call.
   private static final int STAGING_BYTES = 1 << 20;
@@ -25,7 +29,7 @@ public final class ActivePack {
   private final WriteSession.Reservation sessionHold;
   private final StorageDriver driver;
   private final StorageDriver.AppendHandle file;
-  private final ByteBuffer staging = ByteBuffer.allocateDirect(STAGING_BYTES);
+  private final ByteBuffer staging;
   private long endOffset;
 
   /// True while a thread is writing. If that thread hangs, closing the file would hang too.
@@ -40,6 +44,10 @@ public final class ActivePack {
     this.sessionHold = sessionHold;
     this.driver = driver;
     this.file = file;
+    staging =
+        isUploaded()
+            ? ByteBuffer.allocate(STAGING_BYTES)
+            : ByteBuffer.allocateDirect(STAGING_BYTES);
   }
 
   /// Creates a pack and makes its name and the pack directory durable. Blocks.
@@ -47,6 +55,9 @@ public final class ActivePack {
       throws DriverException {
     var id = sessionHold.writeId();
     var name = new PackName(id.session(), id.counter()).path();
+    if (!driver.canAppend()) {
+      return new ActivePack(name, sessionHold, driver, new UploadedPackFile(driver, name));
+    }
     var file = driver.createAppending(name);
     try {
       driver.flushDirectory(PackName.DIRECTORY);
@@ -75,8 +86,13 @@ public final class ActivePack {
     return busy;
   }
 
+  /// Returns whether the pack takes only one batch.
+  boolean isUploaded() {
+    return file instanceof UploadedPackFile;
+  }
+
   boolean hasCapacityFor(long recordBytes) {
-    return endOffset + recordBytes <= MAX_BYTES;
+    return endOffset + recordBytes <= (isUploaded() ? MAX_UPLOADED_BYTES : MAX_BYTES);
   }
 
   /// Reserves the next aligned range. Ranges are never reused.
@@ -97,7 +113,7 @@ public final class ActivePack {
       file.flush();
       CrashPoint.PACK_FLUSHED.hit();
       // An open file still accepts writes after it is unlinked or its disk is unmounted.
-      if (driver.sizeOf(name) < end) {
+      if (!isUploaded() && driver.sizeOf(name) < end) {
         throw new DriverException(
             new DriverError.Io(name, "file is missing or truncated after a flush"));
       }

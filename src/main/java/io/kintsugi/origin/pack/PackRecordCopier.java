@@ -17,6 +17,7 @@ import io.kintsugi.contract.origin.OriginGcContract.RecordCopy;
 import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.driver.DriverError;
@@ -131,10 +132,10 @@ public final class PackRecordCopier {
     return origin
         .runChecked(() -> origin.driver().openUncached(request.pack()), origin::closeAsync)
         .compose(pack -> {
-          Future<?> done = Future.succeededFuture();
-          for (var copy : copies) {
-            done = done.compose(_ -> read(pack, copy));
-          }
+          var done =
+              origin.driver().canAppend() || copies.isEmpty()
+                  ? SequentialFutures.forEach(copies, copy -> read(pack, copy))
+                  : readAtOnce(pack);
           return done.onComplete(_ -> origin.closeAsync(pack));
         })
         .recover(cause -> {
@@ -145,6 +146,29 @@ public final class PackRecordCopier {
           }
           copies.forEach(copy -> copy.readFailure = failure);
           return Future.succeededFuture();
+        });
+  }
+
+  /// Reads the range of all records with one request. Uploaded packs are small enough for that.
+  private Future<Void> readAtOnce(StorageDriver.ReadHandle pack) {
+    long from = copies.stream().mapToLong(copy -> copy.location.offset()).min().orElseThrow();
+    long to =
+        copies.stream()
+            .mapToLong(copy -> copy.location.offset() + copy.location.sizeBytes())
+            .max()
+            .orElseThrow();
+    return origin
+        .run(() -> readRecord(pack, new PackLocation(request.pack(), from, to - from)))
+        .map(range -> {
+          for (var copy : copies) {
+            long start = copy.location.offset() - from;
+            copy.bytes =
+                Arrays.copyOfRange(
+                    range,
+                    (int) Math.min(start, range.length),
+                    (int) Math.min(start + copy.location.sizeBytes(), range.length));
+          }
+          return null;
         });
   }
 

@@ -48,7 +48,6 @@ public final class PackStore {
   private final WriteSessionManager sessions;
   private final PackWriter writer;
   private final PackHandleCache handles;
-  private final StandaloneRecordWriter standaloneWriter;
   private long pendingBytes;
 
   public PackStore(ShardOrigin origin) {
@@ -56,7 +55,6 @@ public final class PackStore {
     sessions = new WriteSessionManager(origin.env(), "origin/" + origin.id());
     writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
     handles = new PackHandleCache(origin::closeAsync);
-    standaloneWriter = new StandaloneRecordWriter(origin);
     origin.setBackendChangeListener(() -> {
       writer.onBackendChanged();
       handles.invalidateAll();
@@ -86,8 +84,7 @@ public final class PackStore {
     return Future.succeededFuture(new EmptyResponse());
   }
 
-  /// Writes records to a pack, or to standalone files if the backend cannot append. Completes when
-  /// each is durable or has failed.
+  /// Writes records to a pack. Completes when each is durable or has failed.
   public Future<RecordsWritten> write(WriteRecords request) {
     long bytes = totalBytes(request);
     if (bytes > MAX_REQUEST_BYTES) {
@@ -118,9 +115,7 @@ public final class PackStore {
     if (violation != null) {
       return Future.succeededFuture(PendingPackRecord.failed(violation));
     }
-    return origin.driver().canAppend()
-        ? writer.enqueue(incarnation, record.bytes())
-        : standaloneWriter.write(incarnation, record);
+    return writer.enqueue(incarnation, record.bytes());
   }
 
   /// Rejects a record whose header does not match its name and size, so that packs stay parseable.

@@ -230,6 +230,8 @@ final class PackWriter {
     origin.recordBytesWritten(bytes);
     if (pack != activePack) {
       releasePack(pack);
+    } else if (pack.isUploaded()) {
+      seal();
     }
   }
 

@@ -24,6 +24,7 @@ final class GroupSpreader {
   private final PoolTopology topology;
   private final int maxPerGroup;
   private final boolean strict;
+  private final Set<String> lastResorts;
   private final Map<String, Integer> shardsByGroup = new HashMap<>();
   private final Map<String, Integer> shardsByZone = new HashMap<>();
   private final Map<String, Integer> shardsByNode = new HashMap<>();
@@ -32,7 +33,13 @@ final class GroupSpreader {
   /// @param overLimit the origins that the limit excludes
   record Spread(List<OriginState> origins, List<OriginState> overLimit) {}
 
-  GroupSpreader(PoolTopology topology, List<OriginState> pool, @Nullable GroupLimit limit) {
+  /// @param lastResorts origins that are not chosen merely for an even spread
+  GroupSpreader(
+      PoolTopology topology,
+      List<OriginState> pool,
+      @Nullable GroupLimit limit,
+      Set<String> lastResorts) {
+    this.lastResorts = lastResorts;
     this.topology = topology;
     maxPerGroup = limit == null || limit.parity() == 0 ? Integer.MAX_VALUE : limit.parity();
     strict = limit != null && limit.strict();
@@ -83,8 +90,10 @@ final class GroupSpreader {
     }
   }
 
-  private static boolean isSameTier(OriginState a, OriginState b) {
-    return a.health() == b.health() && a.priority() == b.priority();
+  private boolean isSameTier(OriginState a, OriginState b) {
+    return a.health() == b.health()
+        && a.priority() == b.priority()
+        && lastResorts.contains(a.id()) == lastResorts.contains(b.id());
   }
 
   private int shardsInGroup(OriginState origin) {

@@ -10,10 +10,13 @@ import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Pure;
 import io.kintsugi.origin.health.FreeSpace;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Chooses the origins for the shards of a segment and gives a reason for each candidate.
@@ -22,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 /// [PlacementRanking] orders the eligible origins. In a cluster, each placement group of the
 /// [PoolTopology] takes at most `m` shards, and shards are spread evenly over the zones and nodes
 /// that offer origins of equal health and priority.
+///
+/// Remote origins come last in shard order, so they hold parity. They get a shard only if local
+/// origins hold `k + 1` or have run out.
 @Pure
 public final class PlacementPolicy {
   /// The reserve of an origin without a definition.
@@ -109,9 +115,12 @@ public final class PlacementPolicy {
       topology = topology.forNewWrites();
     }
     var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
+    var lastResorts = findLastResorts(ordered, request, strategy);
+    ordered = moveToEnd(ordered, origin -> lastResorts.contains(origin.id()));
     if (topology.hasGroups()) {
       var spread =
-          new GroupSpreader(topology, origins, request.groupLimit()).spread(ordered, usedDomains);
+          new GroupSpreader(topology, origins, request.groupLimit(), lastResorts)
+              .spread(ordered, usedDomains);
       ordered = spread.origins();
       spread
           .overLimit()
@@ -126,7 +135,37 @@ public final class PlacementPolicy {
       PlacementRanking.rotate(chosen, PlacementRanking.hash("", request.seed()));
     }
     fullDomains.removeAll(usedDomains);
-    return new Decision(chosen, candidates, fullDomains.size());
+    return new Decision(
+        moveToEnd(chosen, origin -> Boolean.TRUE.equals(origin.remote())),
+        candidates,
+        fullDomains.size());
+  }
+
+  /// Returns the remote origins to use only if too few others remain. A new segment may have `m -
+  /// 1` remote shards, and a repair prefers local origins altogether.
+  ///
+  /// An operator overrides this with a better priority or a strategy that compares size or cost.
+  private static Set<String> findLastResorts(
+      List<OriginState> ranked, PlacementRequest request, PlacementStrategy strategy) {
+    var limit = request.groupLimit();
+    var worstLocalPriority =
+        ranked.stream().filter(origin -> !origin.remote()).mapToInt(OriginState::priority).max();
+    if (limit == null
+        || worstLocalPriority.isEmpty()
+        || strategy == PlacementStrategy.SIZE_BASED
+        || strategy == PlacementStrategy.COST_AWARE) {
+      return Set.of();
+    }
+    return ranked.stream()
+        .filter(OriginState::remote)
+        .skip(Boolean.TRUE.equals(request.repair()) ? 0 : Math.max(0, limit.parity() - 1))
+        .filter(origin -> origin.priority() >= worstLocalPriority.getAsInt())
+        .map(OriginState::id)
+        .collect(Collectors.toSet());
+  }
+
+  private static <T> List<T> moveToEnd(List<T> list, Predicate<T> matches) {
+    return list.stream().sorted(Comparator.comparing(matches::test)).toList();
   }
 
   private static List<OriginRef> choose(
@@ -153,7 +192,8 @@ public final class PlacementPolicy {
               new OriginRef(
                   origin.id(),
                   String.valueOf(origin.incarnation()),
-                  topology.groupOf(origin.id())));
+                  topology.groupOf(origin.id()),
+                  origin.remote() ? true : null));
         }
       }
       candidates.add(new Candidate(origin.id(), reason));

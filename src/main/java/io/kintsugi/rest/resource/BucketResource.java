@@ -1,6 +1,7 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -9,10 +10,15 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
 import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.RemoteWriteMode;
+import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -23,6 +29,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
 import io.kintsugi.rest.support.OriginTrustWarnings;
+import io.kintsugi.rest.support.RemoteWriteAdvice;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -66,7 +73,7 @@ public final class BucketResource {
   private Future<RestResponse> get(RestRequest httpRequest) {
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
-        .map(bucket -> toResponse(RestResponse.OK, bucket));
+        .compose(bucket -> toResponse(RestResponse.OK, bucket));
   }
 
   private Future<RestResponse> put(RestRequest httpRequest) {
@@ -75,7 +82,7 @@ public final class BucketResource {
     var change = httpRequest.body(body -> readChange(name, body, ifMatch));
     return env.bus()
         .request(CatalogContract.UPDATE_BUCKET, change)
-        .map(bucket -> toResponse(RestResponse.OK, bucket))
+        .compose(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           if (!failure.is(FailureCode.NOT_FOUND)) {
@@ -85,7 +92,7 @@ public final class BucketResource {
               ? Future.failedFuture(
                   KintsugiException.of(
                       FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
-              : create(change).map(bucket -> toResponse(RestResponse.CREATED, bucket));
+              : create(change).compose(bucket -> toResponse(RestResponse.CREATED, bucket));
         });
   }
 
@@ -99,7 +106,15 @@ public final class BucketResource {
         body.text("on_shortage"),
         ifMatch,
         body.text("versioning"),
-        readQuota(body.object("quota")));
+        readQuota(body.object("quota")),
+        readRemoteWrites(body.object("remote_writes")));
+  }
+
+  private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {
+    return body == null
+        ? null
+        : new RemoteWritesChange(
+            body.choice("mode", RemoteWriteMode.class), body.sizeBytes("max_backlog_bytes"));
   }
 
   private static @Nullable QuotaChange readQuota(@Nullable JsonFieldReader quota) {
@@ -139,6 +154,7 @@ public final class BucketResource {
                     && request.onShortage() == null
                     && request.versioning() == null
                     && request.quota() == null
+                    && request.remoteWrites() == null
                 ? Future.succeededFuture(bucket)
                 : bus.request(CatalogContract.UPDATE_BUCKET, request));
   }
@@ -153,7 +169,12 @@ public final class BucketResource {
   private Future<RestResponse> durability() {
     var report = env.bus().request(CatalogContract.GET_DURABILITY, new GetDurability());
     var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
-    return Future.all(report, origins)
+    var backlog =
+        env.bus()
+            .request(CatalogHealContract.GET_UPLOAD_BACKLOG, new GetUploadBacklog())
+            .map(total -> JsonObject.of("shards", total.shards(), "bytes", total.bytes()))
+            .otherwiseEmpty();
+    return Future.all(report, origins, backlog)
         .map(_ -> {
           var durability = report.result();
           var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
@@ -162,6 +183,7 @@ public final class BucketResource {
                   .put("objects", durability.objects())
                   .put("bytes", durability.bytes())
                   .put("at", ResponseEnvelope.time(durability.computedAt()))
+                  .put("upload_backlog", backlog.result())
                   .put("shared_devices", findSharedDevices(origins.result().origins()))
                   .put(
                       "warnings",
@@ -212,6 +234,7 @@ public final class BucketResource {
             .put("survives_node_losses", durability.survivesNodeLosses())
             .put("survives_zone_losses", durability.survivesZoneLosses())
             .put("objects_by_spare", bySpare)
+            .put("awaiting_upload", toJson(durability.uploads()))
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
     List<String> unreachable =
         Objects.requireNonNullElse(durability.unreachableOrigins(), List.of());
@@ -222,8 +245,29 @@ public final class BucketResource {
         .put("warning", unreachable.isEmpty() ? null : warning);
   }
 
-  private static RestResponse toResponse(int status, Bucket bucket) {
-    return new RestResponse.Data(status, toJson(bucket), VersionEtags.etag(bucket.version()));
+  private static JsonObject toJson(AwaitingUpload uploads) {
+    return new JsonObject()
+        .put("objects", uploads.objects())
+        .put("bytes", uploads.bytes())
+        .put("otherwise_intact", uploads.otherwiseIntact());
+  }
+
+  private Future<RestResponse> toResponse(int status, Bucket bucket) {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(OriginContract.Origins::origins)
+        .otherwise(List.of())
+        .map(origins -> {
+          var body = toJson(bucket);
+          body.getJsonObject("remote_writes")
+              .put("effect", RemoteWriteAdvice.describe(bucket, origins));
+          return new RestResponse.Data(status, body, VersionEtags.etag(bucket.version()));
+        });
+  }
+
+  private static JsonObject toJson(RemoteWritePolicy policy) {
+    return JsonObject.of(
+        "mode", policy.mode().label(), "max_backlog_bytes", policy.maxBacklogBytes());
   }
 
   private static JsonObject toJson(Bucket bucket) {
@@ -233,6 +277,7 @@ public final class BucketResource {
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy().label())
         .put("on_shortage", bucket.onShortage())
+        .put("remote_writes", toJson(bucket.remoteWritePolicy()))
         .put("warning", bucket.warning())
         .put("created_at", ResponseEnvelope.time(bucket.created()))
         .put("version", bucket.version())

@@ -1,13 +1,14 @@
 import { plural } from './format.js';
 
-/** Counts a bucket's objects that cannot be read, and those with less than full redundancy. */
+/** Counts a bucket's objects that cannot be read, that have lost redundancy, and that only await an upload. */
 export function countObjects(bucket) {
   const counts = { unreadable: 0, reduced: 0 };
   for (const [spare, objects] of Object.entries(bucket.objects_by_spare)) {
     if (Number(spare) < 0) counts.unreadable += objects;
     else if (Number(spare) < bucket.layout.m) counts.reduced += objects;
   }
-  return counts;
+  const uploading = bucket.awaiting_upload?.otherwise_intact ?? 0;
+  return { ...counts, reduced: counts.reduced - uploading, uploading };
 }
 
 function verdict(tone, headline, detail) {
@@ -38,6 +39,10 @@ export function assessSafety({ data, error }, connected) {
     return verdict('danger', `${plural(total('unreadable'), 'object')} cannot be read.`, outage + advice);
   }
   const reduced = `${plural(total('reduced'), 'object has', 'objects have')} reduced redundancy.`;
+  const uploading = `${plural(total('uploading'), 'object is', 'objects are')} still being uploaded to remote origins.`;
+  if (survives < 1 && !total('reduced') && buckets.every((bucket) => bucket.layout.m > 0) && total('uploading')) {
+    return verdict('warning', 'Your newest data has no spare shard yet.', uploading);
+  }
   if (survives < 1) {
     const detail = total('reduced') ? reduced : 'A bucket has no parity shards.';
     return verdict('danger', 'Your data is readable, but one more failure would lose some of it.', outage + detail);
@@ -53,6 +58,7 @@ export function assessSafety({ data, error }, connected) {
     const risk = `${origins.length} origins are on the device ${device}. If it fails, they all fail.`;
     return verdict('warning', 'Your data is intact, but some origins share a disk.', `${tolerance} ${risk}`);
   }
+  if (total('uploading')) return verdict('info', 'Your data is intact, but not fully protected yet.', `${uploading} ${tolerance}`);
   return verdict('success', 'Your data is safe.', `No damage is known. ${tolerance}`);
 }
 

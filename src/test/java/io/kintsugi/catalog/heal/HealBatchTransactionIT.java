@@ -295,7 +295,7 @@ class HealBatchTransactionIT {
           .isLessThan(20_000);
       assertThat(
               plans.rowsTouched(
-                  HealClaimRepository.CLAIM_REQUESTED,
+                  HealClaimRepository.requestedOnly(HealClaimRepository.CLAIM),
                   CLAIM_TYPES + ", bigint[]",
                   "'s', 60000, true, 8, '{}'"))
           .as("no task is requested")

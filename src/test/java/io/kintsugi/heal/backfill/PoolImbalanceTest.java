@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.heal.repair.ShardObservation;
 import io.kintsugi.testing.TopologyFixture;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -51,6 +52,19 @@ class PoolImbalanceTest {
 
     assertThat(imbalance.chooseMove(shards, origins, MB, 1)).isNull();
     assertThat(imbalance.chooseMove(shards, origins, MB, 2)).isNotNull();
+  }
+
+  @Test
+  void movesOnlyParityToARemoteOriginAndKeepsALocalSpare() {
+    var origins = new ArrayList<>(TopologyFixture.nodes(4));
+    origins.add(TopologyFixture.origin("cloud", OriginKind.S3, HealthStatus.HEALTHY));
+    var shards = List.of(shard(0, "a1"), shard(1, "a2"), shard(2, "a3"), shard(3, "a4"));
+    var fromData = new PoolImbalance(Map.of("a1", 10 * MB), Map.of("cloud", 10 * MB));
+    var fromParity = new PoolImbalance(Map.of("a4", 10 * MB), Map.of("cloud", 10 * MB));
+
+    assertThat(fromData.chooseMove(shards, origins, MB, 2)).isNull();
+    assertThat(fromParity.chooseMove(shards, origins, MB, 1)).isNull();
+    assertThat(fromParity.chooseMove(shards, origins, MB, 2)).isNotNull();
   }
 
   private static ShardObservation shard(int index, String origin) {

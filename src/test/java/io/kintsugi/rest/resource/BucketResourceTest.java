@@ -54,7 +54,8 @@ class BucketResourceTest extends RestFixture {
             8,
             "Suspended",
             bucket.quota(),
-            bucket.usage()));
+            bucket.usage(),
+            null));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());

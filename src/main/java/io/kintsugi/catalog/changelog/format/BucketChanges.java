@@ -14,6 +14,7 @@ public final class BucketChanges {
   ///
   /// @param quota null if there is none, as in every created bucket
   /// @param documents the initial documents of a created bucket, by kind
+  /// @param remoteWrites like `remoteBacklogBytes`, null for the default
   public record BucketSaved(
       String name,
       StoredLayout layout,
@@ -26,7 +27,9 @@ public final class BucketChanges {
       @Nullable String versioning,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredQuota quota,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
-          Map<String, String> documents) {}
+          Map<String, String> documents,
+      @Nullable String remoteWrites,
+      @Nullable Long remoteBacklogBytes) {}
 
   public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
 
