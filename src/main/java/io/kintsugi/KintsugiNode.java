@@ -641,7 +641,9 @@ public final class KintsugiNode {
           json.put("directory", config.dataDir().resolve("cache").toString())
               .put("cacheMode", config.cacheMode())
               .put("limitBytes", config.cacheBytes());
-      case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
+      case "federation" ->
+          json.put("metadataBytes", config.metadataCacheBytes())
+              .put("spoolDirectory", spoolDirectory());
       case "metrics" -> {
         json.put("dataDir", config.dataDir().toString());
         if (postgres != null) {

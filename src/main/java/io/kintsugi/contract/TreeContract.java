@@ -250,7 +250,10 @@ public final class TreeContract {
   }
 
   /// Request to read a range of a file. See [ByteRange#resolve] for the failures.
-  public record ReadEntry(String bucket, String key, ByteRange range, StreamTicket into) {}
+  ///
+  /// @param caller whose turn the read takes when it has to wait for memory
+  public record ReadEntry(
+      String bucket, String key, ByteRange range, StreamTicket into, @Nullable String caller) {}
 
   /// Describes a read that has started.
   ///

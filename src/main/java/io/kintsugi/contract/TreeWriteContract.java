@@ -59,16 +59,18 @@ public final class TreeWriteContract {
   ///
   /// @param sizeBytes the exact length of the body
   /// @param info the metadata to store, or null. If its ETag is empty, the body's MD5 is used.
+  /// @param caller whose turn the write takes when it has to wait for memory
   public record PutEntry(
       String bucket,
       String key,
       long sizeBytes,
       WritePrecondition condition,
       @Nullable ObjectInfo info,
-      StreamOffer body) {
+      StreamOffer body,
+      @Nullable String caller) {
     public PutEntry(
         String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {
-      this(bucket, key, sizeBytes, condition, null, body);
+      this(bucket, key, sizeBytes, condition, null, body, null);
     }
   }
 

@@ -22,7 +22,12 @@ public record MemoryBudgets(long heapBytes) {
 
   /// Object reads and writes, divided among the instances of the `object` verticle.
   public long objectTransferBytes() {
-    return heapBytes / 4;
+    return heapBytes / 32 * 7;
+  }
+
+  /// Reads and writes of trees. They need less, because a file has no stripes.
+  public long treeTransferBytes() {
+    return heapBytes / 16;
   }
 
   /// The instances of `object` and of `s3`. They divide the budgets, and each needs enough for
@@ -54,7 +59,7 @@ public record MemoryBudgets(long heapBytes) {
 
   /// REST block requests, divided among the gateway instances.
   public long blockRequestBytes() {
-    return Math.min(heapBytes / 16, 512 * MIB);
+    return Math.min(heapBytes / 32, 512 * MIB);
   }
 
   public long idleBlockBufferBytes() {
@@ -69,6 +74,7 @@ public record MemoryBudgets(long heapBytes) {
   long totalOnHeapBytes() {
     return gatewayBytes()
         + objectTransferBytes()
+        + treeTransferBytes()
         + healBytes()
         + requestHeadBytes()
         + blockRequestBytes()

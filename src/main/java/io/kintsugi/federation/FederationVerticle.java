@@ -4,13 +4,18 @@ import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.lookup.TreeMetadataCache;
@@ -23,6 +28,7 @@ import io.kintsugi.federation.maintenance.ReplicaSynchronizer;
 import io.kintsugi.federation.maintenance.ReplicaVerifier;
 import io.kintsugi.federation.maintenance.TreeVerifier;
 import io.kintsugi.federation.read.BlockChecksumLoader;
+import io.kintsugi.federation.read.TreeDownload;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
@@ -50,11 +56,16 @@ import org.jspecify.annotations.Nullable;
 /// - `maintenanceTickMillis`: interval between checks for due verification and mirroring (5 s)
 /// - `stallTimeoutMillis`: how long a read may stall before it fails over (3 s)
 /// - `metadataBytes`: size of the metadata cache that is used when no origin responds (100 MB)
+/// - `streamBudgetBytes`: the memory for reads and writes (1/16 of the heap)
+/// - `spoolDirectory`: where uploads are staged while memory is short
 public final class FederationVerticle extends VerticleBase {
   private static final long HASH_BYTES_PER_SECOND = 50_000_000;
   private static final long MAINTENANCE_TICK_MILLIS = 5_000;
   private static final long STALL_TIMEOUT_MILLIS = 3_000;
   private static final long METADATA_BYTES = 100_000_000;
+
+  /// The block checksums of downloads get a sixteenth of the budget.
+  private static final int CHECKSUM_DIVISOR = 16;
 
   private @Nullable SingletonRunner writer;
 
@@ -74,10 +85,15 @@ public final class FederationVerticle extends VerticleBase {
     var offlineCache = new OfflineCacheClient(env);
     var stallTimeout =
         Duration.ofMillis(config().getLong("stallTimeoutMillis", STALL_TIMEOUT_MILLIS));
-    var checksumLoader = new BlockChecksumLoader(env, replicaVerifier);
+    long budgetBytes =
+        config().getLong("streamBudgetBytes", MemoryBudgets.PROCESS.treeTransferBytes());
+    long checksumBytes = budgetBytes / CHECKSUM_DIVISOR;
+    var limiter =
+        new TransferMemoryLimiter(env, budgetBytes - checksumBytes, ProcessMeters.registry(vertx));
+    var checksumLoader = new BlockChecksumLoader(env, replicaVerifier, checksumBytes);
     var reader =
         new TreeFileReader(
-            env, origins, locator, checksumLoader, hasher, offlineCache, stallTimeout);
+            env, origins, locator, checksumLoader, hasher, offlineCache, limiter, stallTimeout);
     var metadataCache = new TreeMetadataCache(env.clock(), metadataBytes(config()));
     ReloadHandler.register(
         env,
@@ -86,7 +102,7 @@ public final class FederationVerticle extends VerticleBase {
           metadataCache.setLimitBytes(metadataBytes(next));
           return Future.succeededFuture();
         });
-    var metadataService = new TreeMetadataService(locator, reader, offlineCache, metadataCache);
+    var metadataService = new TreeMetadataService(locator, reader, metadataCache);
 
     var bus = env.bus();
     bus.handle(TreeContract.PUT_TREE, registry::put);
@@ -105,8 +121,13 @@ public final class FederationVerticle extends VerticleBase {
                 .compose(tree -> metadataService.find(tree, request.key())));
     bus.handle(
         TreeContract.READ_ENTRY,
-        request ->
-            registry.find(request.bucket()).compose(tree -> metadataService.read(tree, request)));
+        request -> {
+          var download = TreeDownload.connect(env, request);
+          return registry
+              .find(request.bucket())
+              .compose(tree -> metadataService.read(tree, download))
+              .onFailure(cause -> download.sink().abort(KintsugiException.from(cause)));
+        });
     bus.subscribe(TreeContract.TREE_CHANGED, event -> metadataCache.evict(event.name()));
     bus.subscribe(
         TreeWriteContract.ENTRY_CHANGED,
@@ -143,7 +164,8 @@ public final class FederationVerticle extends VerticleBase {
               new TreeMaintenanceHandler(
                       term, registry, verifier, healer, corruptReplicas, synchronizer)
                   .register();
-              registerWriteHandlers(term, registry, origins, locator, keyQueue, metadataCache);
+              registerWriteHandlers(
+                  term, registry, origins, locator, keyQueue, metadataCache, limiter);
               verifier.start(tickMillis);
               healer.start();
               StagedUploadCleaner.start(term);
@@ -164,17 +186,19 @@ public final class FederationVerticle extends VerticleBase {
     return writer == null ? Future.succeededFuture() : writer.stop();
   }
 
-  private static void registerWriteHandlers(
+  private void registerWriteHandlers(
       LeaseTerm env,
       TreeRegistry registry,
       FileOriginStateCache origins,
       FileLocator locator,
       KeyedSerialExecutor keyQueue,
-      TreeMetadataCache metadataCache) {
-
+      TreeMetadataCache metadataCache,
+      TransferMemoryLimiter limiter) {
     var intents = new WriteIntentClient(env);
     var metrics = new TreeWriteMetrics(env);
-    var writer = new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics);
+    var staging = UploadReceiver.Staging.of(vertx, config());
+    var writer =
+        new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics, limiter, staging);
     var directories = new TreeDirectoryWriter(env, origins, locator, intents, keyQueue);
     var deleter =
         new TreeFileDeleter(env, origins, locator, intents, keyQueue, directories, metrics);

@@ -2,7 +2,8 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.common.encryption.DataKey;
-import io.kintsugi.common.spool.SpoolFile;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -16,21 +17,17 @@ import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.support.DataPathConfig;
 import io.kintsugi.object.support.ForegroundLoadReporter;
 import io.kintsugi.object.support.OriginStateCache;
-import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
 import io.kintsugi.object.write.RemoteShardPlanner;
 import io.kintsugi.object.write.SegmentWriterContext;
 import io.kintsugi.object.write.SlowShardMonitor;
-import io.kintsugi.object.write.UploadReceiver;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
-import io.micrometer.core.instrument.Counter;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
-import java.nio.file.Path;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -39,8 +36,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Configuration:
 /// - `keyFile`: the file that contains the cluster key.
-/// - `streamBudgetBytes`: the memory budget per instance. By default all instances share a quarter
-///   of the heap.
+/// - `streamBudgetBytes`: the memory budget per instance. By default all instances share 7/32 of
+///   the heap.
 /// - `spoolDirectory`: where uploads are staged while memory is short.
 /// - `stagedSegmentBytes`: the size of the segments of a staged object, a multiple of 256 KiB.
 /// - `packs`: false to store every shard in its own file.
@@ -114,7 +111,9 @@ public final class ObjectVerticle extends VerticleBase {
     var load = new ForegroundLoadReporter(env);
     load.start();
     var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
-    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging());
+    var putHandler =
+        new PutObjectHandler(
+            env, jobFactory, writePipeline, committer, UploadReceiver.Staging.of(vertx, config()));
     var copyHandler =
         new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
@@ -136,17 +135,6 @@ public final class ObjectVerticle extends VerticleBase {
       ClusterKey key, ObjectContract.CreateDataKey request) {
     var dataKey = DataKey.generate(key, request.encryption(), request.bucket(), request.key());
     return Future.succeededFuture(new ObjectContract.WrappedDataKey(dataKey.wrapped()));
-  }
-
-  private UploadReceiver.Staging staging() {
-    var directory =
-        Path.of(config().getString("spoolDirectory", System.getProperty("java.io.tmpdir")));
-    return new UploadReceiver.Staging(
-        () -> new SpoolFile(vertx, directory),
-        Counter.builder("kintsugi.transfer.staged.bytes")
-            .description("Bytes of uploads that were staged for lack of memory")
-            .register(ProcessMeters.registry(vertx)),
-        config().getLong("stagedSegmentBytes", UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES));
   }
 
   private long budgetBytes() {

@@ -1,6 +1,8 @@
 package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
@@ -12,9 +14,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
-import io.kintsugi.object.write.UploadReceiver;
 import io.kintsugi.object.write.WriteJobFactory;
-import io.kintsugi.object.write.WriteMemory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
 import java.time.Instant;

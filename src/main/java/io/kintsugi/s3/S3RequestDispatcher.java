@@ -197,15 +197,11 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         });
   }
 
-  /// Only the `object` verticle can take a body with little memory. A tree cannot.
   @Override
   public Future<Void> withBodyMemory(
       S3RequestContext context, S3Operation operation, Supplier<Future<Void>> work) {
     var exchange = context.exchange();
-    var bucket = operation.bucket();
-    if ((operation instanceof S3Operation.PutObject || operation instanceof S3Operation.UploadPart)
-        && bucket != null
-        && !federatedBuckets.contains(bucket)) {
+    if (operation instanceof S3Operation.PutObject || operation instanceof S3Operation.UploadPart) {
       return UploadBuffering.run(
           exchange.request(),
           exchange.idleTracker(),

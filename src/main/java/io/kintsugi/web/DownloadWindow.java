@@ -1,13 +1,18 @@
 package io.kintsugi.web;
 
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.web.connection.ChannelAccess;
+import io.vertx.core.Future;
 import io.vertx.core.http.HttpConnection;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
-/// The stream that feeds one HTTP response, with a window that follows the speed of the client.
+/// The stream that feeds one HTTP response or copy, with a window that follows the speed of the
+/// client.
 ///
 /// The window is about what the client has taken in the last 100 ms, as far as the
 /// [GatewayMemoryLimiter] lends it. Credit is granted only for data that the socket has accepted,
@@ -28,7 +33,10 @@ public final class DownloadWindow {
   private static final int CROWDED_SEND_BUFFER_BYTES = 128 * 1024;
 
   private final RuntimeEnvironment env;
-  private final HttpConnection connection;
+
+  /// Null for a copy.
+  private final @Nullable HttpConnection connection;
+
   private final GatewayMemoryLimiter.TransferBuffer memory;
   private final ByteStreamSource source;
 
@@ -42,6 +50,22 @@ public final class DownloadWindow {
   /// Opens a paused stream, which the caller must read to its end or cancel. Throws UNAVAILABLE
   /// with the reason SLOW_DOWN if the gateways have no memory left.
   public DownloadWindow(RuntimeEnvironment env, HttpConnection connection, String caller) {
+    this(env, caller, connection);
+    source.closed().onComplete(_ -> memory.close());
+  }
+
+  /// Runs a copy whose data passes through the gateway. Its client is the write that it feeds.
+  public static <T> Future<T> runCopy(
+      RuntimeEnvironment env, String caller, Function<DownloadWindow, Future<T>> copy) {
+    var window = new DownloadWindow(env, caller, null);
+    return Future.succeededFuture()
+        .compose(_ -> copy.apply(window))
+        .onFailure(cause -> window.source.cancel(KintsugiException.from(cause)))
+        .andThen(_ -> window.memory.close());
+  }
+
+  private DownloadWindow(
+      RuntimeEnvironment env, String caller, @Nullable HttpConnection connection) {
     this.env = env;
     this.connection = connection;
     memory = GatewayMemoryLimiter.SHARED.openTransfer(caller);
@@ -51,20 +75,20 @@ public final class DownloadWindow {
     source = env.streams().listen(initialBytes);
     source.setWindow(0);
     source.pause();
-    source.closed().onComplete(_ -> memory.close());
   }
 
   public ByteStreamSource source() {
     return source;
   }
 
-  /// Grants new credit. Call it when the socket has accepted all data that was delivered.
-  void onWritten(int bytes) {
+  /// Grants new credit. Call it when the socket or write has accepted all data that was delivered.
+  public void onWritten(int bytes) {
     long nowNanos = env.nanos();
     recentBytes = (recentBytes + bytes) * Math.exp((updatedNanos - nowNanos) / DECAY_NANOS);
     updatedNanos = nowNanos;
     writtenBytes += bytes;
-    memory.resize(source.grant(windowBytes()));
+    // A write that waits for memory keeps its last frame.
+    memory.resize(source.grant(windowBytes()) + (connection == null ? bytes : 0));
     limitSendBufferIfCrowded();
   }
 
@@ -76,7 +100,8 @@ public final class DownloadWindow {
 
   /// The limit lasts as long as the connection, so small responses do not set it.
   private void limitSendBufferIfCrowded() {
-    if (!sendBufferLimited
+    if (connection != null
+        && !sendBufferLimited
         && writtenBytes > CROWDED_SEND_BUFFER_BYTES
         && GatewayMemoryLimiter.SHARED.transferCount()
             > MemoryBudgets.PROCESS.maxAutoTunedSockets()) {

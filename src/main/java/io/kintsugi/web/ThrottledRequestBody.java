@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /// The body of an HTTP/1 request in pieces of about 16 KiB, of which it holds at most one.
 ///
 /// Pausing a request lets Vert.x read on for megabytes. This stream keeps the request flowing and
-/// stops reading the socket instead, so that the data waits in the kernel. It is initially paused.
-final class ThrottledRequestBody implements ReadStream<Buffer> {
+/// stops reading the socket instead, so that the data waits in the kernel.
+final class ThrottledRequestBody extends OnDemandBody {
   /// Smaller chunks are joined, because each piece costs a stream frame and a write to the disk.
   private static final int MIN_PIECE_BYTES = 12 * 1024;
 
@@ -20,9 +20,6 @@ final class ThrottledRequestBody implements ReadStream<Buffer> {
   private final ConnectionIdleTracker connection;
   private final BodyReadGate gate;
   private @Nullable Buffer piece;
-  private @Nullable Handler<Buffer> dataHandler;
-  private @Nullable Handler<Void> endHandler;
-  private long demand;
   private boolean endPending;
   private boolean closed;
 
@@ -54,22 +51,16 @@ final class ThrottledRequestBody implements ReadStream<Buffer> {
 
   private void deliver() {
     var bytes = piece;
-    var onPiece = dataHandler;
-    if (demand > 0
-        && onPiece != null
-        && bytes != null
-        && (endPending || bytes.length() >= MIN_PIECE_BYTES)) {
+    if (wantsData() && bytes != null && (endPending || bytes.length() >= MIN_PIECE_BYTES)) {
       piece = null;
-      demand--;
-      onPiece.handle(bytes);
+      emit(bytes);
     }
-    var onEnd = endHandler;
-    if (demand > 0 && onEnd != null && endPending && piece == null) {
+    if (wantsEnd() && endPending && piece == null) {
       endPending = false;
-      onEnd.handle(null);
+      emitEnd();
     }
     if (!closed) {
-      gate.setMode(demand > 0 ? BodyReadGate.Mode.SMALL_READS : BodyReadGate.Mode.STOPPED);
+      gate.setMode(hasDemand() ? BodyReadGate.Mode.SMALL_READS : BodyReadGate.Mode.STOPPED);
     }
   }
 
@@ -82,38 +73,12 @@ final class ThrottledRequestBody implements ReadStream<Buffer> {
   }
 
   @Override
-  public ReadStream<Buffer> fetch(long amount) {
-    demand = Math.min(demand, Long.MAX_VALUE - amount) + amount;
+  protected void onDemandChanged() {
     // An earlier stage may have paused the request again.
-    if (!request.isEnded()) {
+    if (hasDemand() && !request.isEnded()) {
       request.resume();
     }
     deliver();
-    return this;
-  }
-
-  @Override
-  public ReadStream<Buffer> resume() {
-    return fetch(Long.MAX_VALUE);
-  }
-
-  @Override
-  public ReadStream<Buffer> pause() {
-    demand = 0;
-    deliver();
-    return this;
-  }
-
-  @Override
-  public ReadStream<Buffer> handler(@Nullable Handler<Buffer> handler) {
-    dataHandler = handler;
-    return this;
-  }
-
-  @Override
-  public ReadStream<Buffer> endHandler(@Nullable Handler<Void> handler) {
-    endHandler = handler;
-    return this;
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.kintsugi.federation;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -7,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -135,6 +137,14 @@ public final class FakeFileOrigins {
   public final List<String> hashed = new CopyOnWriteArrayList<>();
   final List<ListFiles> listings = new CopyOnWriteArrayList<>();
 
+  /// The reads whose stream has not ended.
+  final AtomicInteger openReads = new AtomicInteger();
+
+  /// The reads that came without the right checksum for each of their blocks.
+  final AtomicInteger unverifiedReads = new AtomicInteger();
+
+  final List<GetBlockChecksums> checksumRequests = new CopyOnWriteArrayList<>();
+
   final AtomicLong consumedOffset = new AtomicLong();
 
   public volatile @Nullable KintsugiException catalogReadFailure;
@@ -195,10 +205,12 @@ public final class FakeFileOrigins {
     bus.handle(
         CatalogTreeContract.GET_BLOCK_CHECKSUMS,
         request -> {
+          checksumRequests.add(request);
           var found = checksums.get(request.sha256());
           return found == null
               ? Future.failedFuture(KintsugiException.of(FailureCode.NOT_FOUND, "no checksums"))
-              : Future.succeededFuture(found);
+              : Future.succeededFuture(
+                  found.slice(request.firstBlock(), request.firstBlock() + request.blockCount()));
         });
     bus.handle(
         CatalogTreeContract.SAVE_FILE_RECORD,
@@ -408,6 +420,11 @@ public final class FakeFileOrigins {
     }
     reads.add(id + " " + request.offset());
     var sink = env.streams().connect(request.ticket());
+    openReads.incrementAndGet();
+    sink.done().onComplete(_ -> openReads.decrementAndGet());
+    if (!isVerified(file, request)) {
+      unverifiedReads.incrementAndGet();
+    }
     int from = (int) request.offset();
     int to = from + (int) request.lengthBytes();
     if (origin.readsToStall.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
@@ -419,15 +436,32 @@ public final class FakeFileOrigins {
     }
     long end = origin.failAfterBytes < 0 ? to : Math.min(to, from + origin.failAfterBytes);
     for (int at = from; at < end; at += 50_000) {
-      sink.write(
-          Buffer.buffer(Arrays.copyOfRange(file.bytes(), at, (int) Math.min(end, at + 50_000L))));
+      sink.write(file.content().getBuffer(at, (int) Math.min(end, at + 50_000L)));
     }
     if (origin.failAfterBytes < 0) {
       sink.end();
     } else {
-      abortWhenConsumed(origin, sink, end);
+      // The reader withholds its last data until the stream has ended.
+      abortWhenConsumed(origin, sink, end == to ? from : end);
     }
     return new FoundFile(file.fingerprint());
+  }
+
+  private static boolean isVerified(FakeFile file, ReadFile request) {
+    var expected = request.checksums();
+    int sizeBytes = file.content().length();
+    int blockBytes = BlockChecksums.blockBytes(sizeBytes);
+    int endBlock = (int) Math.ceilDiv(request.offset() + request.lengthBytes(), blockBytes);
+    for (int block = (int) (request.offset() / blockBytes); block < endBlock; block++) {
+      var sha256 = Digests.newDigest("SHA-256");
+      sha256.update(
+          file.content()
+              .getBytes(block * blockBytes, Math.min(sizeBytes, (block + 1) * blockBytes)));
+      if (expected == null || !expected.matches(block, BlockChecksums.finish(sha256))) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /// Waits for the reader, because an abort would overtake buffered data.

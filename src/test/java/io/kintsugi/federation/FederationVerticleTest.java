@@ -149,7 +149,7 @@ class FederationVerticleTest {
           .bus()
           .request(
               TreeContract.READ_ENTRY,
-              new ReadEntry("b-1", key, new ByteRange(first, last, null), source.ticket()))
+              new ReadEntry("b-1", key, new ByteRange(first, last, null), source.ticket(), null))
           .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
           .compose(opened -> {
             source.resume();
@@ -480,7 +480,7 @@ class FederationVerticleTest {
         new Source("d", "", 40));
     assertThat(get("k", first, last).bytes())
         .isEqualTo(Arrays.copyOfRange(bytes, (int) first, (int) last + 1));
-    assertThat(files.reads).last().isEqualTo("d " + first);
+    assertThat(files.reads).contains("d " + first).last().asString().startsWith("d ");
   }
 
   @Test

@@ -23,6 +23,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Sends a node with a small heap many times more data than it can hold. The node must serve every
@@ -37,15 +39,20 @@ class OverloadIT {
   private static final byte[] OBJECT = NodeS3Client.randomBytes(1, 8 << 20);
 
   @TempDir private static Path data;
+  @TempDir private static Path files;
+  private static String tree;
   private static RunningNode node;
   private static NodeS3Client s3;
 
   @BeforeAll
-  static void start() {
+  static void start() throws Exception {
     node = RunningNode.startWithJvmOption("-Xmx256m", data);
     s3 = new NodeS3Client(node.s3Url());
     s3.createBucket(BUCKET);
     s3.put(BUCKET, "stored", OBJECT);
+    BucketKind.registerFileOrigins(node, files);
+    tree = BucketKind.TREE.create(node, files, BUCKET);
+    s3.put(tree, "stored", OBJECT);
   }
 
   @AfterAll
@@ -77,9 +84,11 @@ class OverloadIT {
   }
 
   /// The upload is large enough to be staged in two segments.
-  @Test
-  void stalledUploadsDoNotStarveOthers() throws Exception {
-    var url = RawPutRequest.presignUrl(node.s3Url(), BUCKET, "stalled");
+  @ParameterizedTest
+  @EnumSource
+  void stalledUploadsDoNotStarveOthers(BucketKind kind) throws Exception {
+    var bucket = kind == BucketKind.TREE ? tree : BUCKET;
+    var url = RawPutRequest.presignUrl(node.s3Url(), bucket, "stalled");
     var large = NodeS3Client.randomBytes(2, 33 << 20);
     var sockets = new ArrayList<Socket>();
     try {
@@ -89,11 +98,11 @@ class OverloadIT {
       }
 
       try (var socket =
-          sendHead("PUT", RawPutRequest.presignUrl(node.s3Url(), BUCKET, "large"), large.length)) {
+          sendHead("PUT", RawPutRequest.presignUrl(node.s3Url(), bucket, "large"), large.length)) {
         socket.getOutputStream().write(large);
         assertThat(readStatus(socket)).isEqualTo(200);
       }
-      assertThat(s3.get(BUCKET, "large")).isEqualTo(large);
+      assertThat(s3.get(bucket, "large")).isEqualTo(large);
       assertThat(node.heapBytes()).isLessThan(200L << 20);
       sockets.getLast().getOutputStream().write(OBJECT, 20_000, OBJECT.length - 20_000);
       assertThat(readStatus(sockets.getLast())).isEqualTo(200);
@@ -106,9 +115,11 @@ class OverloadIT {
 
   /// The clients have tiny receive windows, so that the kernel buffers little.
   @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void clientsThatDoNotReadAreAllServedAndDoNotStarveOthers(boolean throughS3) throws Exception {
-    var url = throughS3 ? presignDownload("stored") : restUrl("stored");
+  @CsvSource({"REGULAR, true", "REGULAR, false", "TREE, true"})
+  void clientsThatDoNotReadAreAllServedAndDoNotStarveOthers(BucketKind kind, boolean throughS3)
+      throws Exception {
+    var bucket = kind == BucketKind.TREE ? tree : BUCKET;
+    var url = throughS3 ? presignDownload(bucket, "stored") : restUrl("stored");
     var sockets = new ArrayList<Socket>();
     try {
       for (int i = 0; i < CLIENTS; i++) {
@@ -121,9 +132,9 @@ class OverloadIT {
         assertThat(readStatus(socket)).isEqualTo(200);
       }
 
-      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), BUCKET, "meanwhile"), OBJECT.length))
+      assertThat(upload(RawPutRequest.presignUrl(node.s3Url(), bucket, "meanwhile"), OBJECT.length))
           .isEqualTo(200);
-      assertThat(s3.get(BUCKET, "meanwhile")).isEqualTo(OBJECT);
+      assertThat(s3.get(bucket, "meanwhile")).isEqualTo(OBJECT);
       assertThat(node.heapBytes()).isLessThan(200L << 20);
       assertThat(readBody(sockets.getFirst())).isEqualTo(OBJECT);
       assertThat(readBody(sockets.getLast())).isEqualTo(OBJECT);
@@ -163,12 +174,12 @@ class OverloadIT {
     return URI.create(node.httpUrl() + "/api/v1/buckets/" + BUCKET + "/content?key=" + key);
   }
 
-  private static URI presignDownload(String key) throws Exception {
+  private static URI presignDownload(String bucket, String key) throws Exception {
     try (var presigner = NodeS3Client.presigner(node.s3Url())) {
       return presigner
           .presignGetObject(p ->
               p.signatureDuration(Duration.ofMinutes(5))
-                  .getObjectRequest(b -> b.bucket(BUCKET).key(key)))
+                  .getObjectRequest(b -> b.bucket(bucket).key(key)))
           .url()
           .toURI();
     }

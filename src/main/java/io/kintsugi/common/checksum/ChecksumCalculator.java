@@ -10,6 +10,7 @@ import io.kintsugi.core.stream.ByteStreamSource;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.Base64;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the checksum of copied data off the event loop. Without an algorithm it does nothing.
@@ -43,15 +44,21 @@ public final class ChecksumCalculator {
 
   /// Forwards a stream and ends it with the checksum as its trailer. If either stream fails, so
   /// does the other.
-  public void pipe(ByteStreamSource from, ByteStreamSink to) {
+  ///
+  /// @param onForwarded receives the length of each buffer that `to` has accepted
+  public void pipe(ByteStreamSource from, ByteStreamSink to, IntConsumer onForwarded) {
     from.exceptionHandler(cause -> to.abort(KintsugiException.from(cause)));
     to.done().onFailure(cause -> from.cancel(KintsugiException.from(cause)));
     from.endHandler(_ -> to.endWithTrailer(BodyChecksum.encode(finish())));
     from.handler(bytes -> {
       from.pause();
+      int frameBytes = bytes.length();
       update(bytes)
           .compose(_ -> to.write(bytes))
-          .onSuccess(_ -> from.resume())
+          .onSuccess(_ -> {
+            onForwarded.accept(frameBytes);
+            from.resume();
+          })
           .onFailure(cause -> to.abort(KintsugiException.from(cause)));
     });
     from.resume();

@@ -29,6 +29,15 @@ public record BlockChecksums(int firstBlock, String hex) {
     return HexFormat.of().formatHex(sha256.digest(), 0, CHECKSUM_BYTES);
   }
 
+  /// Returns the checksums of the blocks from `first` to before `end`, as far as they are known.
+  public BlockChecksums slice(int first, int end) {
+    return new BlockChecksums(first, hex.substring(digitOffset(first), digitOffset(end)));
+  }
+
+  private int digitOffset(int block) {
+    return Math.min(hex.length(), (block - firstBlock) * DIGITS);
+  }
+
   /// Returns whether the block has this checksum.
   public boolean matches(int block, String checksum) {
     return hex.regionMatches((block - firstBlock) * DIGITS, checksum, 0, DIGITS);

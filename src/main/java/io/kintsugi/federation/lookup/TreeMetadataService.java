@@ -1,17 +1,17 @@
 package io.kintsugi.federation.lookup;
 
-import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
-import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.federation.read.TreeDownload;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
@@ -26,18 +26,13 @@ public final class TreeMetadataService {
 
   private final FileLocator locator;
   private final TreeFileReader reader;
-  private final OfflineCacheClient offlineCache;
   private final TreeMetadataCache metadataCache;
 
   public TreeMetadataService(
-      FileLocator locator,
-      TreeFileReader reader,
-      OfflineCacheClient offlineCache,
-      TreeMetadataCache metadataCache) {
+      FileLocator locator, TreeFileReader reader, TreeMetadataCache metadataCache) {
 
     this.locator = locator;
     this.reader = reader;
-    this.offlineCache = offlineCache;
     this.metadataCache = metadataCache;
   }
 
@@ -71,7 +66,7 @@ public final class TreeMetadataService {
                 unreachable -> valueOrFail(metadataCache.find(tree, key, unreachable), cause)));
   }
 
-  public Future<OpenedEntry> read(Tree tree, ReadEntry request) {
+  public Future<OpenedEntry> read(Tree tree, TreeDownload request) {
     long startSequence = metadataCache.currentSequence();
     return reader
         .read(tree, request)
@@ -100,19 +95,15 @@ public final class TreeMetadataService {
 
   /// Tries the offline cache entry of each candidate replica in turn.
   private Future<OpenedEntry> readCached(
-      FoundEntry found, ReadEntry request, List<Copy> candidates, Throwable cause) {
+      FoundEntry found, TreeDownload request, List<Copy> candidates, Throwable cause) {
     if (candidates.isEmpty()) {
       return Future.failedFuture(cause);
     }
     var entry = FileContentVersion.withPrimary(found.entry(), candidates.getFirst());
     var slice = request.range().resolve(entry.fingerprint().sizeBytes());
-    return offlineCache
-        .read(
-            TreeFileReader.cacheId(candidates.getFirst()),
-            slice.offset(),
-            slice.lengthBytes(),
-            request.into())
-        .map(cached ->
+    return reader
+        .readCached(candidates.getFirst(), slice, request)
+        .map(storedAt ->
             new OpenedEntry(
                 entry,
                 slice.offset(),
@@ -120,8 +111,11 @@ public final class TreeMetadataService {
                 OpenedEntry.CACHE,
                 false,
                 found.unreachable(),
-                cached.storedAt()))
-        .recover(_ -> readCached(found, request, candidates.subList(1, candidates.size()), cause));
+                storedAt))
+        .recover(cacheFailure ->
+            KintsugiException.from(cacheFailure).is(FailureReason.SLOW_DOWN)
+                ? Future.failedFuture(cacheFailure)
+                : readCached(found, request, candidates.subList(1, candidates.size()), cause));
   }
 
   private static <T> Future<T> fallBackToCache(

@@ -1,8 +1,6 @@
 package io.kintsugi.federation.read;
 
-import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
-import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.FileRateLimit;
@@ -26,11 +24,21 @@ import org.jspecify.annotations.Nullable;
 public final class BlockChecksumLoader {
   private static final Duration MAX_HASH_WAIT = Duration.ofSeconds(20);
 
+  /// The page of a download whose checksums do not fit into the budget: 4 KiB for 32 MiB or more.
+  private static final int PAGE_BLOCKS = 128;
+
+  private static final int HEAP_BYTES_PER_BLOCK = 2 * BlockChecksums.CHECKSUM_BYTES;
+
   private final RuntimeEnvironment env;
   private final ReplicaVerifier verifier;
   private final Map<FileReplica, Future<FileRecord>> hashing = new HashMap<>();
 
-  public BlockChecksumLoader(RuntimeEnvironment env, ReplicaVerifier verifier) {
+  private long freeBytes;
+
+  /// @param budgetBytes the memory for downloads that keep all their checksums, and so need no
+  ///   catalog once they have started
+  public BlockChecksumLoader(RuntimeEnvironment env, ReplicaVerifier verifier, long budgetBytes) {
+    freeBytes = budgetBytes;
     this.env = env;
     this.verifier = verifier;
   }
@@ -39,8 +47,9 @@ public final class BlockChecksumLoader {
   ///
   /// @param claimedSha256 the content whose ETag the replica would be served with, or null. It
   ///   applies to a replica that has not been hashed, as far as its checksums are known.
-  Future<Optional<BlockChecksums>> load(
-      FileReplica replica, @Nullable String claimedSha256, ByteRange.Slice slice) {
+  /// @param ended completes when the checksums are no longer needed
+  Future<Optional<BlockChecksumPager>> load(
+      FileReplica replica, @Nullable String claimedSha256, ByteRange.Slice slice, Future<?> ended) {
     boolean hashed = replica.expectedSha256() != null;
     var sha256 = hashed ? replica.expectedSha256() : claimedSha256;
     if (sha256 == null || slice.lengthBytes() == 0) {
@@ -49,21 +58,30 @@ public final class BlockChecksumLoader {
     int blockBytes = BlockChecksums.blockBytes(replica.fingerprint().sizeBytes());
     int first = (int) (slice.offset() / blockBytes);
     int end = (int) Math.ceilDiv(slice.offset() + slice.lengthBytes(), blockBytes);
-    var request = new GetBlockChecksums(sha256, first, end - first);
-    return fetch(request)
-        .map(Optional::of)
+    var pager =
+        new BlockChecksumPager(env, sha256, blockBytes, end, reservePage(end - first, ended));
+    return pager
+        .loadPage(first)
+        .map(Optional.of(pager))
         .recover(cause -> {
           if (!KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
             return Future.failedFuture(cause);
           }
           return hashed
-              ? rehash(replica).compose(_ -> fetch(request)).map(Optional::of)
+              ? rehash(replica).compose(_ -> pager.loadPage(first)).map(Optional.of(pager))
               : Future.succeededFuture(Optional.empty());
         });
   }
 
-  private Future<BlockChecksums> fetch(GetBlockChecksums request) {
-    return env.bus().request(CatalogTreeContract.GET_BLOCK_CHECKSUMS, request);
+  /// Returns how many checksums the download may keep.
+  private int reservePage(int blocks, Future<?> ended) {
+    long extraBytes = (long) (blocks - PAGE_BLOCKS) * HEAP_BYTES_PER_BLOCK;
+    if (extraBytes <= 0 || extraBytes > freeBytes) {
+      return PAGE_BLOCKS;
+    }
+    freeBytes -= extraBytes;
+    ended.onComplete(_ -> freeBytes += extraBytes);
+    return blocks;
   }
 
   /// Concurrent reads share one pass over the file, which continues if they stop waiting.

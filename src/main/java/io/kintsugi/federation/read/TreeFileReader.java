@@ -5,10 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.common.transfer.CacheContentSource;
+import io.kintsugi.common.transfer.CacheFillingContentSource;
+import io.kintsugi.common.transfer.ContentSource;
+import io.kintsugi.common.transfer.DownloadSender;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
-import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.FailureCode;
@@ -19,14 +23,19 @@ import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
+import io.kintsugi.federation.read.FailoverContentSource.Replicas;
+import io.kintsugi.federation.read.FailoverContentSource.StallTimeout;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 
@@ -42,6 +51,7 @@ public final class TreeFileReader {
   private final BlockChecksumLoader checksumLoader;
   private final BackgroundFileHasher hasher;
   private final OfflineCacheClient offlineCache;
+  private final TransferMemoryLimiter memoryLimiter;
   private final Duration stallTimeout;
 
   /// @param stallTimeout how long a replica may send nothing before an identical one is tried
@@ -52,7 +62,9 @@ public final class TreeFileReader {
       BlockChecksumLoader checksumLoader,
       BackgroundFileHasher hasher,
       OfflineCacheClient offlineCache,
+      TransferMemoryLimiter memoryLimiter,
       Duration stallTimeout) {
+    this.memoryLimiter = memoryLimiter;
     this.env = env;
     this.origins = origins;
     this.locator = locator;
@@ -63,7 +75,7 @@ public final class TreeFileReader {
   }
 
   /// Returns a replica's key in the offline cache, which changes with its fingerprint.
-  public static String cacheId(Copy copy) {
+  private static String cacheId(Copy copy) {
     var fingerprint = copy.fingerprint();
     var text =
         String.join(
@@ -77,18 +89,35 @@ public final class TreeFileReader {
     return HexFormat.of().formatHex(digest, 0, CACHE_ID_BYTES);
   }
 
-  public Future<OpenedEntry> read(Tree tree, ReadEntry request) {
+  public Future<OpenedEntry> read(Tree tree, TreeDownload request) {
     return TreePathMapper.isDirectoryKey(request.key())
         ? readMarker(tree, request)
         : read(tree, request, MAX_ATTEMPTS);
   }
 
-  private Future<OpenedEntry> readMarker(Tree tree, ReadEntry request) {
+  /// Sends a range of a replica's copy in the offline cache, and returns when that was stored.
+  public Future<Instant> readCached(Copy copy, ByteRange.Slice slice, TreeDownload request) {
+    var cached = new CacheContentSource(env, offlineCache, cacheId(copy));
+    return send(cached, slice, request).map(_ -> Objects.requireNonNull(cached.storedAt()));
+  }
+
+  /// Completes when the first data has been verified and sent.
+  private Future<Void> send(ContentSource content, ByteRange.Slice slice, TreeDownload request) {
+    var sender = new DownloadSender(content, slice, memoryLimiter, request.caller());
+    return sender
+        .open()
+        .map(_ -> {
+          sender.sendTo(request.sink());
+          return null;
+        });
+  }
+
+  private Future<OpenedEntry> readMarker(Tree tree, TreeDownload request) {
     return locator
         .findMarker(tree, request.key())
         .map(found -> {
           var slice = request.range().resolve(0);
-          env.streams().connect(request.into()).end();
+          request.sink().end();
           return new OpenedEntry(
               found.entry(),
               slice.offset(),
@@ -100,7 +129,7 @@ public final class TreeFileReader {
   }
 
   /// Repeats the lookup if the file changed or was deleted before it could be opened.
-  private Future<OpenedEntry> read(Tree tree, ReadEntry request, int attemptsLeft) {
+  private Future<OpenedEntry> read(Tree tree, TreeDownload request, int attemptsLeft) {
     return readOnce(tree, request)
         .recover(cause ->
             attemptsLeft > 1 && isChangedOrDeleted(KintsugiException.from(cause))
@@ -112,7 +141,7 @@ public final class TreeFileReader {
     return failure.is(FailureReason.FILE_CHANGED) || failure.is(FailureReason.FILE);
   }
 
-  private Future<OpenedEntry> readOnce(Tree tree, ReadEntry request) {
+  private Future<OpenedEntry> readOnce(Tree tree, TreeDownload request) {
     return locator
         .find(tree, request.key())
         .compose(found -> {
@@ -148,7 +177,7 @@ public final class TreeFileReader {
 
   private Future<OpenedEntry> open(
       Tree tree,
-      ReadEntry request,
+      TreeDownload request,
       FileLocator.LocatedFile found,
       List<Attempt> attempts,
       Map<String, String> failed) {
@@ -160,31 +189,9 @@ public final class TreeFileReader {
     var attempt = attempts.getFirst();
     var version = attempt.version();
     var slice = request.range().resolve(version.fingerprint().sizeBytes());
-    var identical = new ArrayList<>(version.matchingReplicas(true));
-    identical.remove(attempt.first());
-    identical.sort(origins.readPreference());
-    identical.addFirst(attempt.first());
-    var unverified =
-        version.matchingReplicas(false).stream().sorted(origins.readPreference()).toList();
     var entry = version.toEntry(found.key(), found.entry().conflictOf());
-    var checksums = checksumLoader.load(attempt.first(), version.recordedSha256(), slice);
-    return checksums
-        .compose(_ -> openCacheTee(entry, slice, attempt.first()))
-        .compose(tee -> {
-          var stream =
-              new FailoverReadStream(
-                  env,
-                  identical,
-                  unverified,
-                  slice,
-                  checksums.result().orElse(null),
-                  hasher::enqueue,
-                  stallTimeout,
-                  tee.orElse(null));
-          return stream.start(attempt.waitIndefinitely()).map(stream);
-        })
-        .map(stream -> {
-          stream.pipeTo(env.streams().connect(request.into()));
+    return send(attempt, entry, slice, request)
+        .map(_ -> {
           failed.remove(attempt.first().originId());
           var unreachable = new TreeMap<>(found.unreachable());
           unreachable.putAll(failed);
@@ -197,17 +204,56 @@ public final class TreeFileReader {
               FileLocator.toUnreachableOrigins(unreachable));
         })
         .recover(cause -> {
-          if (isChangedOrDeleted(KintsugiException.from(cause))) {
+          var failure = KintsugiException.from(cause);
+          // Another replica would wait for the same memory.
+          if (isChangedOrDeleted(failure) || failure.is(FailureReason.SLOW_DOWN)) {
             return Future.failedFuture(cause);
           }
-          failed.put(attempt.first().originId(), KintsugiException.from(cause).text());
-          return open(
-              tree,
-              request,
-              found,
-              remainingAttempts(attempts, KintsugiException.from(cause)),
-              failed);
+          failed.put(attempt.first().originId(), failure.text());
+          return open(tree, request, found, remainingAttempts(attempts, failure), failed);
         });
+  }
+
+  private Future<?> send(
+      Attempt attempt, Entry entry, ByteRange.Slice slice, TreeDownload request) {
+    Promise<Void> ended = Promise.promise();
+    var checksums =
+        checksumLoader.load(
+            attempt.first(), attempt.version().recordedSha256(), slice, ended.future());
+    return checksums
+        .compose(_ -> openCacheTee(entry, slice, attempt.first()))
+        .compose(cacheTee -> {
+          Runnable stopCaching = () -> cacheTee.ifPresent(tee -> tee.abort("The read was aborted"));
+          ended.future().onComplete(_ -> stopCaching.run());
+          var replicas =
+              new FailoverContentSource(
+                  env,
+                  orderReplicas(attempt),
+                  slice.offset(),
+                  checksums.result().orElse(null),
+                  new StallTimeout(stallTimeout, !attempt.waitIndefinitely()),
+                  hasher::enqueue,
+                  stopCaching);
+          return send(
+              cacheTee.isEmpty()
+                  ? replicas
+                  : new CacheFillingContentSource(replicas, cacheTee.get(), slice.lengthBytes()),
+              slice,
+              request);
+        })
+        .onSuccess(_ -> request.sink().done().onComplete(_ -> ended.complete()))
+        .onFailure(_ -> ended.complete());
+  }
+
+  private Replicas orderReplicas(Attempt attempt) {
+    var version = attempt.version();
+    var identical = new ArrayList<>(version.matchingReplicas(true));
+    identical.remove(attempt.first());
+    identical.sort(origins.readPreference());
+    identical.addFirst(attempt.first());
+    return new Replicas(
+        identical,
+        version.matchingReplicas(false).stream().sorted(origins.readPreference()).toList());
   }
 
   /// Partial reads are not cached.

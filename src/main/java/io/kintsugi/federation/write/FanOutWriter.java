@@ -2,13 +2,15 @@ package io.kintsugi.federation.write;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.FileContentDigest;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -21,35 +23,37 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Copies one byte stream to several staged replicas while hashing it. The slowest replica sets the
-/// rate; a stalled one is dropped if enough others remain.
-final class FanOutWriter {
+/// Writes one body to several staged replicas while hashing it. The slowest replica sets the rate;
+/// a stalled one is dropped if enough others remain.
+///
+/// If fewer than the required origins receive every byte, it fails and discards all replicas. The
+/// caller must end with [#finish] or [#abort].
+final class FanOutWriter implements UploadTarget {
   private static final Logger LOG = LoggerFactory.getLogger(FanOutWriter.class);
   private static final Duration STALL_TIMEOUT = Duration.ofSeconds(10);
 
   /// Smaller buffers are cheaper to hash on the event loop than to hand to a worker.
   private static final int MAX_INLINE_HASH_BYTES = 16 * 1024;
 
+  /// More than an open file takes, so that the budget also bounds the number of those.
+  private static final long REPLICA_OVERHEAD_BYTES = 64 * 1024;
+
   /// @param sealed the replicas that are complete and flushed
   /// @param failed the failure reason of each dropped origin, by origin id
-  /// @param trailer the trailer of the input stream, or null
   record Result(
-      FileHash hash,
-      String md5,
-      @Nullable String trailer,
-      List<StagedReplica> sealed,
-      Map<String, String> failed) {}
+      FileHash hash, String md5, List<StagedReplica> sealed, Map<String, String> failed) {}
 
   private final RuntimeEnvironment env;
   private final TreeStallGuard guard;
-  private final ByteStreamSource input;
+  private final Supplier<Future<List<StagedReplica>>> stageReplicas;
   private final long sizeBytes;
   private final int requiredOrigins;
-  private final List<StagedReplica> active;
+  private final List<StagedReplica> active = new ArrayList<>();
   private final Map<String, String> failed = new LinkedHashMap<>();
   private final Map<StagedReplica, Long> stalledSince = new HashMap<>();
   private final FileContentDigest digest;
@@ -57,57 +61,63 @@ final class FanOutWriter {
   private final Promise<Result> done = Promise.promise();
   private RuntimeEnvironment.Timer stallTimer = () -> false;
   private long forwardedBytes;
-  private boolean hashing;
-  private boolean ended;
 
+  /// The write that waits for the replicas to accept more.
+  private @Nullable Promise<Void> writable;
+
+  /// @param stageReplicas called by [#open]
   FanOutWriter(
       RuntimeEnvironment env,
       TreeStallGuard guard,
-      ByteStreamSource input,
       long sizeBytes,
-      List<StagedReplica> stagedReplicas,
+      Supplier<Future<List<StagedReplica>>> stageReplicas,
       int requiredOrigins) {
     this.env = env;
     this.guard = guard;
-    this.input = input;
     this.sizeBytes = sizeBytes;
+    this.stageReplicas = stageReplicas;
     this.requiredOrigins = requiredOrigins;
-    active = new ArrayList<>(stagedReplicas);
     digest = new FileContentDigest(sizeBytes);
   }
 
-  /// Fails and discards all staged replicas if fewer than the required origins receive every byte.
-  Future<Result> run() {
-    stallTimer = env.every(TreeStallGuard.CHECK_INTERVAL, this::dropStalledReplicas);
-    for (var staged : List.copyOf(active)) {
-      staged.sink().done().onFailure(cause -> drop(staged, KintsugiException.from(cause)));
-    }
-    input.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
-    input.endHandler(_ -> {
-      ended = true;
-      if (!hashing) {
-        seal();
-      }
-    });
-    input.handler(this::onData);
-    input.fetch(1);
-    return done.future().onComplete(_ -> stallTimer.cancel());
+  /// Estimates the peak memory use: the windows of the body and of the origins, which share their
+  /// buffers.
+  static long memoryBytes(long sizeBytes, int replicas) {
+    return Math.min(sizeBytes, 2L * StreamTransport.OBJECT_WINDOW_BYTES)
+        + replicas * REPLICA_OVERHEAD_BYTES;
+  }
+
+  @Override
+  public Future<Void> open() {
+    return stageReplicas
+        .get()
+        .onSuccess(stagedReplicas -> {
+          active.addAll(stagedReplicas);
+          stallTimer = env.every(TreeStallGuard.CHECK_INTERVAL, this::dropStalledReplicas);
+          for (var staged : List.copyOf(active)) {
+            staged.sink().done().onFailure(cause -> drop(staged, KintsugiException.from(cause)));
+          }
+        })
+        .mapEmpty();
+  }
+
+  @Override
+  public long remainingBytes() {
+    return sizeBytes - forwardedBytes;
   }
 
   private boolean isDone() {
     return done.future().isComplete();
   }
 
-  private void onData(Buffer bytes) {
-    if (isDone()) {
-      return;
-    }
+  @Override
+  public Future<Void> write(Buffer bytes) {
     forwardedBytes += bytes.length();
     if (forwardedBytes > sizeBytes) {
-      fail(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
-      return;
+      abort(UploadReceiver.bodyTooLong());
+    }
+    if (isDone()) {
+      return done.future().mapEmpty();
     }
     BufferLease.detach(bytes);
     for (var staged : List.copyOf(active)) {
@@ -115,24 +125,14 @@ final class FanOutWriter {
     }
     if (bytes.length() <= MAX_INLINE_HASH_BYTES) {
       hash(bytes);
-      fetchWhenWritable();
-      return;
+      return whenWritable();
     }
-    hashing = true;
-    env.compute(
+    return env.compute(
             () -> {
               hash(bytes);
               return true;
             })
-        .onFailure(cause -> fail(KintsugiException.from(cause)))
-        .onSuccess(_ -> {
-          hashing = false;
-          if (ended) {
-            seal();
-          } else {
-            fetchWhenWritable();
-          }
-        });
+        .compose(_ -> whenWritable());
   }
 
   private void hash(Buffer bytes) {
@@ -140,8 +140,21 @@ final class FanOutWriter {
     md5.update(ZeroCopyBuffers.view(bytes));
   }
 
-  private void fetchWhenWritable() {
-    if (isDone() || ended || hashing) {
+  private Future<Void> whenWritable() {
+    Promise<Void> result = Promise.promise();
+    writable = result;
+    checkWritable();
+    return result.future();
+  }
+
+  private void checkWritable() {
+    var waiting = writable;
+    if (waiting == null) {
+      return;
+    }
+    if (isDone()) {
+      writable = null;
+      waiting.fail(done.future().cause());
       return;
     }
     for (var staged : active) {
@@ -151,13 +164,14 @@ final class FanOutWriter {
             .sink()
             .drainHandler(_ -> {
               stalledSince.remove(staged);
-              fetchWhenWritable();
+              checkWritable();
             });
         return;
       }
     }
     stalledSince.clear();
-    input.fetch(1);
+    writable = null;
+    waiting.complete();
   }
 
   private void dropStalledReplicas() {
@@ -196,9 +210,9 @@ final class FanOutWriter {
         failure.text());
     staged.discard(failure);
     if (StagedReplica.countOrigins(active) < requiredOrigins) {
-      fail(insufficientOrigins(failure));
-    } else if (!ended) {
-      fetchWhenWritable();
+      abort(insufficientOrigins(failure));
+    } else {
+      checkWritable();
     }
   }
 
@@ -214,16 +228,20 @@ final class FanOutWriter {
         .withDetails(failed);
   }
 
-  private void seal() {
-    if (isDone()) {
-      return;
-    }
+  /// Checks the declared size and flushes the replicas. The last write must have completed.
+  Future<Result> finish() {
     if (forwardedBytes != sizeBytes) {
-      fail(
+      abort(
           KintsugiException.of(
               FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
-      return;
     }
+    if (!isDone()) {
+      seal();
+    }
+    return done.future();
+  }
+
+  private void seal() {
     var sealing = new ArrayList<Future<@Nullable StagedReplica>>();
     for (var staged : List.copyOf(active)) {
       staged.sink().end();
@@ -239,26 +257,23 @@ final class FanOutWriter {
     Future.all(sealing)
         .onSuccess(_ -> {
           if (!isDone()) {
+            stallTimer.cancel();
             done.complete(
                 new Result(
                     digest.finish(),
                     HexFormat.of().formatHex(md5.digest()),
-                    input.trailer(),
                     List.copyOf(active),
                     failed));
           }
         });
   }
 
-  /// Cancels the input and discards all staged replicas.
+  /// Discards all staged replicas, unless they have been sealed.
   void abort(KintsugiException failure) {
-    fail(failure);
-  }
-
-  private void fail(KintsugiException failure) {
     if (done.tryFail(failure)) {
+      stallTimer.cancel();
       active.forEach(staged -> staged.discard(failure));
-      input.cancel(failure);
+      checkWritable();
     }
   }
 }

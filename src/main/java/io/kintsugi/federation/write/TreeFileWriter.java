@@ -1,6 +1,9 @@
 package io.kintsugi.federation.write;
 
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.Source;
@@ -26,7 +29,6 @@ import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.StreamOffer;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -53,6 +55,9 @@ import org.slf4j.LoggerFactory;
 /// All replicas are staged and flushed first. A write intent is then recorded in the catalog, and
 /// the replicas are published. Once one is published, the intent hides all old replicas, so after a
 /// crash readers see either the old or the new content and never alternate between them.
+///
+/// An upload that gets no memory waits in a spool until it is complete, and opens no file on an
+/// origin before that.
 public final class TreeFileWriter {
   private static final Logger LOG = LoggerFactory.getLogger(TreeFileWriter.class);
 
@@ -64,6 +69,8 @@ public final class TreeFileWriter {
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
   private final TreeWriteMetrics metrics;
+  private final TransferMemoryLimiter memoryLimiter;
+  private final UploadReceiver.Staging staging;
 
   /// Uploads whose caller is still waiting. An abandoned upload must not be published.
   private final Set<StreamOffer> activeBodies = new HashSet<>();
@@ -74,13 +81,17 @@ public final class TreeFileWriter {
       FileLocator locator,
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
-      TreeWriteMetrics metrics) {
+      TreeWriteMetrics metrics,
+      TransferMemoryLimiter memoryLimiter,
+      UploadReceiver.Staging staging) {
     this.env = env;
     this.origins = origins;
     this.locator = locator;
     this.intents = intents;
     this.keyQueue = keyQueue;
     this.metrics = metrics;
+    this.memoryLimiter = memoryLimiter;
+    this.staging = staging;
     env.bus()
         .subscribe(
             ObjectContract.PUT_ABANDONED, abandoned -> activeBodies.remove(abandoned.body()));
@@ -89,10 +100,39 @@ public final class TreeFileWriter {
   public Future<StoredEntry> put(Tree tree, PutEntry request) {
     TreeWritePreconditions.requireWritable(tree);
     TreeWritePreconditions.requireValidKey(request.key());
-    var body = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
-    body.pause();
     activeBodies.add(request.body());
-    var guard = new TreeStallGuard(env, origins, tree, tree.replicationFactor());
+    int replicas = tree.replicationFactor();
+    var guard = new TreeStallGuard(env, origins, tree, replicas);
+    var stager = selectTargets(tree, request, guard);
+    var writer =
+        new FanOutWriter(
+            env, guard, request.sizeBytes(), () -> stager.compose(Stager::stage), replicas);
+    var memory =
+        new WriteMemory(
+            memoryLimiter,
+            FanOutWriter.memoryBytes(request.sizeBytes(), replicas),
+            request.caller());
+    var receiver = new UploadReceiver(env, staging, request.body(), writer, memory);
+    return receiver
+        .runAfter(stager)
+        .compose(_ -> writer.finish())
+        .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
+        .andThen(_ -> memory.close())
+        .compose(upload ->
+            keyQueue.submit(
+                tree.name() + "/" + request.key(),
+                () -> new Publisher(tree, request, guard, upload, receiver.trailer()).publish()))
+        .onComplete(_ -> activeBodies.remove(request.body()))
+        .onSuccess(_ -> metrics.recordWrite(request.sizeBytes()))
+        .onFailure(cause -> {
+          if (KintsugiException.from(cause).code().status() >= SERVER_ERROR_STATUS) {
+            metrics.recordFailure();
+          }
+        });
+  }
+
+  /// Refuses a write that cannot succeed before its body is read.
+  private Future<Stager> selectTargets(Tree tree, PutEntry request, TreeStallGuard guard) {
     return locator
         .findReplicas(tree, request.key(), guard::await)
         .compose(replicaSet -> {
@@ -104,25 +144,7 @@ public final class TreeFileWriter {
                   request.key(),
                   replicaSet.replicas().stream().map(FileReplica::source).toList(),
                   replicaSet.unreachable())
-              .compose(
-                  counterpart -> new Stager(tree, request, guard, replicaSet, counterpart).stage());
-        })
-        .compose(stagedReplicas ->
-            new FanOutWriter(
-                    env, guard, body, request.sizeBytes(), stagedReplicas, tree.replicationFactor())
-                .run())
-        .compose(upload ->
-            keyQueue.submit(
-                tree.name() + "/" + request.key(),
-                () -> new Publisher(tree, request, guard, upload).publish()))
-        .onComplete(_ -> activeBodies.remove(request.body()))
-        .onSuccess(_ -> metrics.recordWrite(request.sizeBytes()))
-        .onFailure(cause -> {
-          var failure = KintsugiException.from(cause);
-          if (failure.code().status() >= SERVER_ERROR_STATUS) {
-            metrics.recordFailure();
-          }
-          body.cancel(failure);
+              .map(counterpart -> new Stager(tree, request, guard, replicaSet, counterpart));
         });
   }
 
@@ -200,6 +222,7 @@ public final class TreeFileWriter {
     private final Map<String, String> rejected;
     private final List<StagedReplica> stagedReplicas = new ArrayList<>();
 
+    /// Throws UNAVAILABLE if too few origins are writable.
     Stager(
         Tree tree,
         PutEntry request,
@@ -218,13 +241,12 @@ public final class TreeFileWriter {
       required.addAll(targets.required());
       spare = new ArrayDeque<>(targets.spare());
       rejected = new TreeMap<>(targets.rejected());
+      if (countOrigins(required) + spare.size() < tree.replicationFactor()) {
+        throw insufficientOrigins(tree, countOrigins(required) + spare.size(), rejected);
+      }
     }
 
     Future<List<StagedReplica>> stage() {
-      if (countOrigins(required) + spare.size() < tree.replicationFactor()) {
-        return Future.failedFuture(
-            insufficientOrigins(tree, countOrigins(required) + spare.size(), rejected));
-      }
       return stageOn(required);
     }
 
@@ -294,7 +316,12 @@ public final class TreeFileWriter {
     private final ObjectInfo info;
     private boolean outcomeUnknown;
 
-    Publisher(Tree tree, PutEntry request, TreeStallGuard guard, FanOutWriter.Result upload) {
+    Publisher(
+        Tree tree,
+        PutEntry request,
+        TreeStallGuard guard,
+        FanOutWriter.Result upload,
+        @Nullable String trailer) {
       this.tree = tree;
       this.request = request;
       this.guard = guard;
@@ -307,7 +334,7 @@ public final class TreeFileWriter {
           withChecksum(
               FileContentVersion.withContent(
                   metadata, request.sizeBytes(), etag, env.clock().instant()),
-              upload.trailer());
+              trailer);
     }
 
     Future<StoredEntry> publish() {

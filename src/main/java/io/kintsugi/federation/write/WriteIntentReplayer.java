@@ -13,9 +13,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.TaskKind;
-import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
-import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -25,6 +23,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.lookup.WriteIntentOverlay;
+import io.kintsugi.federation.read.ReplicaReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.registry.TreeRegistry;
@@ -374,24 +373,18 @@ public final class WriteIntentReplayer {
     }
 
     private Future<FanOutWriter.Result> copyContent(StagedReplica staged, FileReplica donor) {
-      var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-      bytes.pause();
       var guard = new TreeStallGuard(env, origins, tree, 1);
-      var writer = new FanOutWriter(env, guard, bytes, intent.sizeBytes(), List.of(staged), 1);
-      var result = writer.run();
-      env.bus()
-          .request(
-              OriginFileReadContract.READ_FILE.at(donor.originId()),
-              new ReadFile(
-                  donor.path(),
-                  donor.source().path(),
-                  donor.fingerprint(),
-                  0,
-                  intent.sizeBytes(),
-                  null,
-                  bytes.ticket()))
+      var writer =
+          new FanOutWriter(
+              env, guard, intent.sizeBytes(), () -> Future.succeededFuture(List.of(staged)), 1);
+      var reader =
+          new ReplicaReader(
+              env, donor, null, 0, intent.sizeBytes(), StreamTransport.OBJECT_WINDOW_BYTES);
+      return writer
+          .open()
+          .compose(_ -> reader.transferTo(writer::write))
+          .compose(_ -> writer.finish())
           .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
-      return result;
     }
   }
 }

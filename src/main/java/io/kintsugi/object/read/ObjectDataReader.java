@@ -1,5 +1,6 @@
 package io.kintsugi.object.read;
 
+import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;

@@ -1,5 +1,6 @@
 package io.kintsugi.object.read;
 
+import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;

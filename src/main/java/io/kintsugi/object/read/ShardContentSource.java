@@ -1,5 +1,7 @@
 package io.kintsugi.object.read;
 
+import io.kintsugi.common.transfer.ContentReader;
+import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.Segment;

@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ErasureLayout;

@@ -3,6 +3,9 @@ package io.kintsugi.object.write;
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.encryption.CipherLayout;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.transfer.UploadTarget;
+import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
@@ -21,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Writes the data of one object or part, segment by segment. The data stays invisible until the
 /// result of [#finish] is committed.
-public final class ObjectDataWriter {
+public final class ObjectDataWriter implements UploadTarget {
   private final SegmentWriterContext context;
   private final WriteJob job;
   private final WriteSession session;
@@ -76,28 +79,27 @@ public final class ObjectDataWriter {
     etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
   }
 
-  /// Completes when the writer is ready for the rest of the body. The caller must have reserved its
-  /// memory.
+  @Override
   public Future<Void> open() {
     return openFor(job.storedBytes() - offset);
   }
 
-  /// Like [#open], but only for this many stored bytes, after which the caller must [#suspend].
-  Future<Void> openFor(long storedBytes) {
+  @Override
+  public Future<Void> openFor(long storedBytes) {
     suspendOffset = offset + storedBytes;
     return openSegment(segments.isEmpty() ? versionId : session.nextWriteId());
   }
 
-  /// Returns how much of the body is still to be written.
-  long remainingBytes() {
+  @Override
+  public long remainingBytes() {
     return job.sizeBytes() - receivedBytes;
   }
 
-  /// Returns how much of the body can be written before the next [#suspend]. That is all of it for
-  /// a part, which is always a single segment.
+  /// A part is always a single segment.
   ///
   /// @param storedBytes a multiple of the block size, so that it ends a batch of the encryption
-  long bodyBytesOf(long storedBytes) {
+  @Override
+  public long bodyBytesOf(long storedBytes) {
     if (job.isPart() || offset + storedBytes >= job.storedBytes()) {
       return remainingBytes();
     }
@@ -106,8 +108,8 @@ public final class ObjectDataWriter {
         : CipherLayout.plaintextBytes(offset + storedBytes) - receivedBytes;
   }
 
-  /// Completes the current segment. The writer then holds no data until it is opened again.
-  Future<Void> suspend() {
+  @Override
+  public Future<Void> suspend() {
     var drained = encryptor == null ? Future.<Void>succeededFuture() : encryptor.whenDrained();
     return drained.compose(_ -> segment == null ? Future.failedFuture(notOpen()) : seal(segment));
   }
@@ -158,11 +160,11 @@ public final class ObjectDataWriter {
         geometry);
   }
 
-  /// Writes data. The caller must wait for the returned future before writing more.
+  @Override
   public Future<Void> write(Buffer bytes) {
     receivedBytes += bytes.length();
     if (receivedBytes > job.sizeBytes()) {
-      return Future.failedFuture(bodyTooLong());
+      return Future.failedFuture(UploadReceiver.bodyTooLong());
     }
     if (!session.isValid(context.env().nanos())) {
       return Future.failedFuture(sessionLost());
@@ -264,10 +266,6 @@ public final class ObjectDataWriter {
         FailureCode.UNAVAILABLE,
         "The write session expired. Retry the request.",
         FailureReason.SESSION);
-  }
-
-  static KintsugiException bodyTooLong() {
-    return wrongSize("The body is longer than its declared size");
   }
 
   private static KintsugiException wrongSize(String text) {

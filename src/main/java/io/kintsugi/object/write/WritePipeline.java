@@ -2,6 +2,8 @@ package io.kintsugi.object.write;
 
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
@@ -10,7 +12,6 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.object.encryption.CipherStream;
 import io.kintsugi.object.support.BucketConfigCache;
-import io.kintsugi.object.support.TransferMemoryLimiter;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 

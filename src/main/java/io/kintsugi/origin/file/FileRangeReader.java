@@ -17,6 +17,7 @@ import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -158,7 +159,10 @@ public final class FileRangeReader extends RangeStreamer {
           "File %s on origin %s does not match its checksum at offset %d"
               .formatted(request.path(), origin.id(), start));
     }
-    return ZeroCopyBuffers.wrap(block, (int) (offset - start), length);
+    // A view would keep the whole block in memory while it waits for a client.
+    int from = (int) (offset - start);
+    return ZeroCopyBuffers.wrap(
+        length == block.length ? block : Arrays.copyOfRange(block, from, from + length));
   }
 
   private byte[] readFully(long offset, int length) throws DriverException {

@@ -48,7 +48,7 @@ public final class TreeContentResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/trees/{name}/content", this::get).withStreamingBody(),
-        RestRoute.put("/api/v1/trees/{name}/content", this::put).withStreamingBody(),
+        RestRoute.put("/api/v1/trees/{name}/content", this::put).withObjectBody(),
         RestRoute.delete("/api/v1/trees/{name}/content", this::delete).withStreamingBody(),
         RestRoute.get("/api/v1/trees/{name}/pending", this::pending));
   }
@@ -73,7 +73,9 @@ public final class TreeContentResource {
     var window = new DownloadWindow(env, httpRequest.http().connection(), httpRequest.caller());
     var bytes = window.source();
     return env.bus()
-        .request(TreeContract.READ_ENTRY, new ReadEntry(name, key, range, bytes.ticket()))
+        .request(
+            TreeContract.READ_ENTRY,
+            new ReadEntry(name, key, range, bytes.ticket(), httpRequest.caller()))
         .map(opened -> {
           httpRequest.requireLinkTarget(opened.entry(), opened.asOf() != null);
           return opened;
@@ -140,7 +142,8 @@ public final class TreeContentResource {
             env,
             httpRequest,
             TreeWriteContract.PUT_ENTRY,
-            (size, body) -> new PutEntry(name, key, size, condition, body));
+            (size, body) ->
+                new PutEntry(name, key, size, condition, null, body, httpRequest.caller()));
     return stored.map(result -> {
       var body =
           TreeResource.toJson(result.entry())

@@ -17,8 +17,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
-import io.kintsugi.core.stream.ByteStreamSource;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.NewVersionAttributes;
@@ -39,6 +37,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.function.BiFunction;
@@ -162,6 +161,7 @@ public final class TreeCopyHandlers {
     if (federatedBuckets.contains(copy.bucket())) {
       return writeHandlers
           .send(
+              context,
               sink,
               copy.bucket(),
               copy.key(),
@@ -253,63 +253,65 @@ public final class TreeCopyHandlers {
       Function<ObjectInfo, @Nullable ChecksumAlgorithm> algorithmForSource,
       BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
     var customerKey = EncryptionHeaders.sourceCustomerKey(context.head());
-    var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    stream.pause();
     ObjectSource objectSource =
         federatedBuckets.contains(source.bucket())
             ? new TreeObjectSource(env)
             : new ShardedObjectSource(env);
-    return objectSource
-        .open(
-            context.exchange(),
-            new ObjectContract.GetObject(
-                source.bucket(),
-                source.key(),
-                source.versionId(),
-                range,
-                stream.ticket(),
-                customerKey,
-                context.caller()))
-        .compose(opened -> {
-          var result =
-              ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
-                  .evaluate(opened.info());
-          if (result != ReadPreconditions.Result.PROCEED) {
-            return Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
-          }
-          range.requireWithin(opened.info().sizeBytes());
-          return pipe(
-              stream,
-              algorithmForSource.apply(opened.info()),
-              sink -> {
-                var copied = store.apply(opened, sink);
-                var abandoned = new ObjectContract.PutAbandoned(sink.offer());
-                context
-                    .exchange()
-                    .onAbandoned(
-                        copied,
-                        () -> {
-                          sink.abort(
-                              KintsugiException.of(
-                                  FailureCode.CANCELLED, "The client disconnected"));
-                          env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
-                        });
-                return copied;
-              });
-        })
-        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
+    return DownloadWindow.runCopy(
+        env,
+        context.caller(),
+        window ->
+            objectSource
+                .open(
+                    context.exchange(),
+                    new ObjectContract.GetObject(
+                        source.bucket(),
+                        source.key(),
+                        source.versionId(),
+                        range,
+                        window.source().ticket(),
+                        customerKey,
+                        context.caller()))
+                .compose(opened -> {
+                  var result =
+                      ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
+                          .evaluate(opened.info());
+                  if (result != ReadPreconditions.Result.PROCEED) {
+                    return Future.failedFuture(
+                        S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
+                  }
+                  range.requireWithin(opened.info().sizeBytes());
+                  return pipe(
+                      window,
+                      algorithmForSource.apply(opened.info()),
+                      sink -> {
+                        var copied = store.apply(opened, sink);
+                        var abandoned = new ObjectContract.PutAbandoned(sink.offer());
+                        context
+                            .exchange()
+                            .onAbandoned(
+                                copied,
+                                () -> {
+                                  sink.abort(
+                                      KintsugiException.of(
+                                          FailureCode.CANCELLED, "The client disconnected"));
+                                  env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
+                                });
+                        return copied;
+                      });
+                }));
   }
 
   /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
   ///
   /// @param algorithm the checksum to compute and store, or null
   <T> Future<T> pipe(
-      ByteStreamSource from,
+      DownloadWindow from,
       @Nullable ChecksumAlgorithm algorithm,
       Function<ByteStreamSink, Future<T>> store) {
     var sink = env.streams().offer();
     var stored = store.apply(sink);
-    new ChecksumCalculator(env, algorithm).pipe(from, sink);
+    new ChecksumCalculator(env, algorithm).pipe(from.source(), sink, from::onWritten);
     return stored;
   }
 }

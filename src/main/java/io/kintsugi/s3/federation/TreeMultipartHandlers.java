@@ -19,7 +19,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.handler.MultipartHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.http.KeepAliveResponse;
@@ -30,6 +29,7 @@ import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3NameValidator;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import java.util.List;
 import org.slf4j.Logger;
@@ -172,7 +172,7 @@ public final class TreeMultipartHandlers {
               env.bus()
                   .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .compose(staged ->
-                      writeToTree(complete, stagingKey, staged, condition)
+                      writeToTree(context, complete, stagingKey, staged, condition)
                           .onSuccess(_ -> deleteStaged(stagingKey, staged.info().etag()))
                           .map(stored ->
                               MultipartHandlers.completeResult(
@@ -185,35 +185,49 @@ public final class TreeMultipartHandlers {
   }
 
   private Future<StoredEntry> writeToTree(
+      S3RequestContext context,
       S3Operation.CompleteUpload complete,
       String stagingKey,
       CommitResult staged,
       WritePrecondition condition) {
-    var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    stream.pause();
-    return env.bus()
-        .request(
-            ObjectContract.GET_OBJECT,
-            new ObjectContract.GetObject(
-                STAGING_BUCKET, stagingKey, null, ByteRange.ALL, stream.ticket()))
-        .recover(cause ->
-            Future.failedFuture(
-                KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-                    ? S3GatewayException.of(S3ErrorCode.NO_SUCH_UPLOAD)
-                    : cause))
-        .compose(opened -> {
-          if (!opened.versionId().equals(staged.versionId())) {
-            // Another upload to the same key completed concurrently.
-            return Future.failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
-          }
-          return copyHandlers.pipe(
-              stream,
-              null,
-              sink ->
-                  writeHandlers.send(
-                      sink, complete.bucket(), complete.key(), opened.info(), condition));
-        })
-        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
+    return DownloadWindow.runCopy(
+        env,
+        context.caller(),
+        window ->
+            env.bus()
+                .request(
+                    ObjectContract.GET_OBJECT,
+                    new ObjectContract.GetObject(
+                        STAGING_BUCKET,
+                        stagingKey,
+                        null,
+                        ByteRange.ALL,
+                        window.source().ticket(),
+                        null,
+                        context.caller()))
+                .recover(cause ->
+                    Future.failedFuture(
+                        KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                            ? S3GatewayException.of(S3ErrorCode.NO_SUCH_UPLOAD)
+                            : cause))
+                .compose(opened -> {
+                  if (!opened.versionId().equals(staged.versionId())) {
+                    // Another upload to the same key completed concurrently.
+                    return Future.failedFuture(
+                        S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
+                  }
+                  return copyHandlers.pipe(
+                      window,
+                      null,
+                      sink ->
+                          writeHandlers.send(
+                              context,
+                              sink,
+                              complete.bucket(),
+                              complete.key(),
+                              opened.info(),
+                              condition));
+                }));
   }
 
   private void deleteStaged(String stagingKey, String etag) {

@@ -65,7 +65,12 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
     return env.bus()
         .request(
             TreeContract.READ_ENTRY,
-            new ReadEntry(request.bucket(), request.key(), request.range(), request.destination()))
+            new ReadEntry(
+                request.bucket(),
+                request.key(),
+                request.range(),
+                request.destination(),
+                request.caller()))
         .map(opened -> {
           exchange.access().requireLinkTarget(opened.entry(), opened.asOf() != null);
           addCompletenessHeaders(exchange, opened.unreachable());

@@ -50,6 +50,7 @@ public final class TreeWriteHandlers {
             size,
             sink ->
                 send(
+                        context,
                         sink,
                         put.bucket(),
                         put.key(),
@@ -60,6 +61,7 @@ public final class TreeWriteHandlers {
   }
 
   Future<StoredEntry> send(
+      S3RequestContext context,
       ByteStreamSink sink,
       String bucket,
       String key,
@@ -69,7 +71,8 @@ public final class TreeWriteHandlers {
         .requestWithBody(
             sink,
             TreeWriteContract.PUT_ENTRY,
-            new PutEntry(bucket, key, info.sizeBytes(), condition, info, sink.offer()));
+            new PutEntry(
+                bucket, key, info.sizeBytes(), condition, info, sink.offer(), context.caller()));
   }
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {

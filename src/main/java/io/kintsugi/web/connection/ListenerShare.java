@@ -9,19 +9,22 @@ import java.time.Duration;
 /// Divides the connections, request memory and input buffers of a process among its listeners. The
 /// shares are fixed, so that a flood on one port takes nothing from the others.
 public enum ListenerShare {
-  S3(4, 10_000),
-  REST(3, 5_000),
-  GRPC(1, 1_000);
+  S3(8, 8, 10_000),
+  REST(7, 6, 5_000),
+  /// Has few connections, because one carries all calls of a client.
+  GRPC(1, 2, 1_000);
 
-  private static final int TOTAL_PARTS = 8;
+  private static final int TOTAL_PARTS = 16;
 
   private static final long DEFAULT_IDLE_MILLIS = 120_000;
 
-  private final int parts;
+  private final int connectionParts;
+  private final int memoryParts;
   private final int defaultMaxConnections;
 
-  ListenerShare(int parts, int defaultMaxConnections) {
-    this.parts = parts;
+  ListenerShare(int connectionParts, int memoryParts, int defaultMaxConnections) {
+    this.connectionParts = connectionParts;
+    this.memoryParts = memoryParts;
     this.defaultMaxConnections = defaultMaxConnections;
   }
 
@@ -31,7 +34,7 @@ public enum ListenerShare {
 
   /// Returns the listener's part of [MemoryBudgets#requestHeadBytes].
   public long requestMemoryBytes() {
-    return share(MemoryBudgets.PROCESS.requestHeadBytes());
+    return memoryShare(MemoryBudgets.PROCESS.requestHeadBytes());
   }
 
   /// Reads `maxConnections`, `requestMemoryBytes` and `idleMillis` from a verticle's configuration.
@@ -55,17 +58,17 @@ public enum ListenerShare {
     return new ConnectionLimiter.Limits(
         (int) Math.ceilDiv(connections, instances),
         requestMemoryBytes / instances,
-        share(MemoryBudgets.PROCESS.offHeapInputBytes()) / instances,
+        memoryShare(MemoryBudgets.PROCESS.offHeapInputBytes()) / instances,
         idleTimeout);
   }
 
   /// All listeners together get at most half of the file descriptors, so that origins and the
   /// database can still be opened.
   long affordableConnections(long descriptors, MemoryBudgets budgets) {
-    return share(Math.min(descriptors / 2, budgets.maxConnections()));
+    return Math.min(descriptors / 2, budgets.maxConnections()) / TOTAL_PARTS * connectionParts;
   }
 
-  private long share(long total) {
-    return total / TOTAL_PARTS * parts;
+  private long memoryShare(long total) {
+    return total / TOTAL_PARTS * memoryParts;
   }
 }

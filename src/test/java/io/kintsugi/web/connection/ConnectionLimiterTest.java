@@ -389,6 +389,14 @@ class ConnectionLimiterTest {
     assertThat(idle.isClosed()).isFalse();
   }
 
+  /// The collector keeps a ninth of the heap of a node with 1 GiB to itself.
+  @Test
+  void smallestNodeAdmits1200TransfersThroughS3OrRest() {
+    var budgets = new MemoryBudgets(273L << 20);
+    assertThat(ListenerShare.S3.affordableConnections(20_000, budgets)).isGreaterThan(1_200);
+    assertThat(ListenerShare.REST.affordableConnections(20_000, budgets)).isGreaterThan(1_200);
+  }
+
   @Test
   void listenersTogetherLeaveHalfOfTheDescriptors() {
     long connections = 0;

@@ -1,4 +1,4 @@
-package io.kintsugi.object.read;
+package io.kintsugi.common.transfer;
 
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;

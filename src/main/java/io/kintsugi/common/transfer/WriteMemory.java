@@ -1,10 +1,9 @@
-package io.kintsugi.object.write;
+package io.kintsugi.common.transfer;
 
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Permit;
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.object.support.TransferMemoryLimiter;
-import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
-import io.kintsugi.object.support.TransferMemoryLimiter.Use;
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +51,7 @@ public final class WriteMemory {
 
   /// Enlarges the reservation while the write has no data in flight. It is given up first, because
   /// the writes that waited for one origin may hold the whole budget and all need more at once.
-  Future<Void> extend(long extraBytes) {
+  public Future<Void> extend(long extraBytes) {
     release();
     return acquire(Use.WRITE, costBytes + extraBytes, MAX_EXTENSION_WAIT);
   }

@@ -1,4 +1,4 @@
-package io.kintsugi.object.support;
+package io.kintsugi.common.transfer;
 
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;

@@ -1,16 +1,22 @@
-package io.kintsugi.object.write;
+package io.kintsugi.common.transfer;
 
 import io.kintsugi.common.spool.SpoolFile;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
 import io.micrometer.core.instrument.Counter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A direct upload keeps its memory for as long as the client takes. A staged one receives a frame
 /// at a time into a [SpoolFile], and needs the memory only to store what has arrived: a segment of
-/// an object, or a whole part. After each segment it tries the direct way again.
+/// an object, or a whole part or file. After each segment it tries the direct way again.
 public final class UploadReceiver {
   /// How long an upload waits for others that are making progress, which is cheaper than staging.
   private static final Duration DIRECT_WAIT = Duration.ofSeconds(2);
@@ -37,7 +43,19 @@ public final class UploadReceiver {
   ///
   /// @param segmentBytes the size of a staged segment; a multiple of 256 KiB
   public record Staging(Supplier<SpoolFile> spools, Counter stagedBytes, long segmentBytes) {
-    public static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
+    private static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
+
+    /// Reads `spoolDirectory` and `stagedSegmentBytes` from a verticle's configuration.
+    public static Staging of(Vertx vertx, JsonObject config) {
+      var directory =
+          Path.of(config.getString("spoolDirectory", System.getProperty("java.io.tmpdir")));
+      return new Staging(
+          () -> new SpoolFile(vertx, directory),
+          Counter.builder("kintsugi.transfer.staged.bytes")
+              .description("Bytes of uploads that were staged for lack of memory")
+              .register(ProcessMeters.registry(vertx)),
+          config.getLong("stagedSegmentBytes", DEFAULT_SEGMENT_BYTES));
+    }
   }
 
   private enum StagingEnd {
@@ -49,7 +67,7 @@ public final class UploadReceiver {
   private final RuntimeEnvironment env;
   private final Staging staging;
   private final StreamOffer offer;
-  private final ObjectDataWriter writer;
+  private final UploadTarget writer;
   private final WriteMemory memory;
 
   /// Null until the sender gets its first credit, which tells the client to send its body.
@@ -62,7 +80,7 @@ public final class UploadReceiver {
       RuntimeEnvironment env,
       Staging staging,
       StreamOffer offer,
-      ObjectDataWriter writer,
+      UploadTarget writer,
       WriteMemory memory) {
     this.env = env;
     this.staging = staging;
@@ -73,12 +91,27 @@ public final class UploadReceiver {
 
   /// Completes when the stream has ended and the writer has accepted all of it.
   public Future<Void> run() {
-    return SequentialFutures.repeat(this::receiveNext)
-        .onFailure(cause -> {
-          if (body != null) {
-            body.cancel(KintsugiException.from(cause));
-          }
-        });
+    return SequentialFutures.repeat(this::receiveNext).onFailure(this::cancel);
+  }
+
+  /// Like [#run], after a step that may take longer than an offer stays valid. The sender can send
+  /// one frame in the meantime.
+  public Future<Void> runAfter(Future<?> preparation) {
+    accept(STAGING_WINDOW_BYTES);
+    return preparation.onFailure(this::cancel).compose(_ -> run());
+  }
+
+  private void cancel(Throwable cause) {
+    if (body != null) {
+      body.cancel(KintsugiException.from(cause));
+    }
+  }
+
+  public static KintsugiException bodyTooLong() {
+    return KintsugiException.of(
+        FailureCode.INVALID_REQUEST,
+        "The body is longer than its declared size",
+        FailureReason.INCOMPLETE_BODY);
   }
 
   /// Returns the text that the stream ended with.
@@ -193,7 +226,7 @@ public final class UploadReceiver {
       awaitingFrame = false;
       int acceptedBytes = (int) Math.min(bytes.length(), limitBytes - spool.sizeBytes());
       if (last && acceptedBytes < bytes.length()) {
-        done.tryFail(ObjectDataWriter.bodyTooLong());
+        done.tryFail(bodyTooLong());
         return;
       }
       spool.append(bytes.slice(0, acceptedBytes));

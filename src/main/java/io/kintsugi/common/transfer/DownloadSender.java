@@ -1,5 +1,7 @@
-package io.kintsugi.object.read;
+package io.kintsugi.common.transfer;
 
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Permit;
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -7,9 +9,6 @@ import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.object.support.TransferMemoryLimiter;
-import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
-import io.kintsugi.object.support.TransferMemoryLimiter.Use;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -18,7 +17,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Sends a range of an object to a stream, and holds memory only while data is moving.
+/// Sends a range of an object or file to a stream, and holds memory only while data is moving.
 ///
 /// The range is read in *runs*, each with its own reader and memory permit. Normally one run covers
 /// everything. If the limiter takes the permit back, the sender drops what it has not sent, and is
@@ -172,7 +171,11 @@ public final class DownloadSender {
     }
     if (permit != null) {
       // A buffer may be a view of a whole block.
-      permit.shrinkTo((long) unsent.size() * StripeLayout.BLOCK_BYTES);
+      long unsentBytes = 0;
+      for (var buffer : unsent) {
+        unsentBytes += Math.max(buffer.length(), StripeLayout.BLOCK_BYTES);
+      }
+      permit.shrinkTo(unsentBytes);
     }
   }
 

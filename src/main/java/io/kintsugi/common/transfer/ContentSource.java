@@ -1,9 +1,9 @@
-package io.kintsugi.object.read;
+package io.kintsugi.common.transfer;
 
 import io.kintsugi.format.StripeLayout;
 
-/// The content of one object version, of which a transfer reads one range after another. It holds
-/// no data between them.
+/// The content of one object version or file, of which a transfer reads one range after another. It
+/// holds no data between them.
 public interface ContentSource {
   /// The previous reader must be closed or at its end.
   ContentReader open(long offset, long lengthBytes);

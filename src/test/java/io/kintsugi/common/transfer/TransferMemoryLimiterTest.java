@@ -1,12 +1,12 @@
-package io.kintsugi.object.support;
+package io.kintsugi.common.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Permit;
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
-import io.kintsugi.object.support.TransferMemoryLimiter.Permit;
-import io.kintsugi.object.support.TransferMemoryLimiter.Use;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-package io.kintsugi.object.read;
+package io.kintsugi.common.transfer;
 
 import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.core.stream.BufferLease;
