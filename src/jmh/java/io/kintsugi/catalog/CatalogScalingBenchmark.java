@@ -12,18 +12,38 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueTrims;
+import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -45,20 +65,24 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /// Measures the catalog's size, its RPCs and its commit rate with many generated objects, on the
 /// embedded PostgreSQL with its usual settings.
 ///
 /// Arguments: the number of objects, a directory to keep and reuse, and a comma-separated choice of
-/// `size`, `queries`, `commits` and `reports`.
+/// `reports`, `size`, `queries`, `commits`, `snapshot` and `outage`. The last one leaves heal tasks
+/// behind.
 public final class CatalogScalingBenchmark {
   private static final int PAGE_SIZE = 1_000;
   private static final int BATCH_SIZE = 64;
   private static final int MAX_SAMPLES = 2_000;
   private static final Duration SAMPLE_TIME = Duration.ofSeconds(2);
   private static final Duration RATE_TIME = Duration.ofSeconds(5);
+  private static final Duration BACKGROUND_TIME = Duration.ofSeconds(30);
   private static final ErasureLayout SMALL_LAYOUT = new ErasureLayout(1, 3);
 
   private static final String SIZES =
@@ -86,7 +110,10 @@ public final class CatalogScalingBenchmark {
   public static void main(String[] args) throws Exception {
     int objects = args.length > 0 ? Integer.parseInt(args[0]) : 10_000_000;
     var directory = args.length > 1 ? Path.of(args[1]) : Files.createTempDirectory("scaling-");
-    var parts = List.of((args.length > 2 ? args[2] : "size,queries,commits,reports").split(","));
+    var parts =
+        List.of(
+            (args.length > 2 ? args[2] : "reports,size,queries,commits,snapshot,outage")
+                .split(","));
     try {
       var loaded = directory.resolve("loaded-" + objects);
       if (Files.notExists(loaded)) {
@@ -170,6 +197,8 @@ public final class CatalogScalingBenchmark {
         case "queries" -> measureQueries();
         case "commits" -> measureCommitRates();
         case "reports" -> measureReports();
+        case "snapshot" -> measureSnapshot();
+        case "outage" -> measureOutage();
         default -> throw new IllegalArgumentException("Unknown part: " + part);
       }
     }
@@ -340,9 +369,101 @@ public final class CatalogScalingBenchmark {
   private void measureReports() throws IOException {
     measureOnce("usage by origin", CatalogRegistryContract.COUNT_USAGE, new CountUsage());
     measureOnce("durability report", CatalogContract.GET_DURABILITY, new GetDurability());
+    measureOnce("drains", CatalogRegistryContract.LIST_DRAINS, new ListDrains(true));
+    measureOnce("heal queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue());
+    measureOnce(
+        "heal backlog", CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog());
+    measureOnce("garbage", CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
+  }
+
+  /// Measures the reports right after a disk has failed, and while its repairs are being queued.
+  private void measureOutage() throws Exception {
     catalog.downOrigins.add("o0");
-    measureOnce("the same, one disk down", CatalogContract.GET_DURABILITY, new GetDurability());
+    System.out.println("One disk is down:");
+    measureReports();
+    var candidates =
+        IntStream.range(0, CatalogGenerator.ORIGINS)
+            .mapToObj(origin -> new CandidateOrigin("o" + origin, "o" + origin, origin > 0))
+            .toList();
+    measurePlanning(candidates);
+    var stopped = new AtomicBoolean();
+    try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
+      var enqueued =
+          executor.submit(() -> {
+            long tasks = 0;
+            String after = null;
+            do {
+              var page =
+                  catalog.call(
+                      CatalogOutageContract.ENQUEUE_BACKFILLS,
+                      new EnqueueBackfills(List.of("o0"), 1, candidates, after, 2_000));
+              tasks += page.enqueued();
+              after = page.nextAfter();
+            } while (after != null && !stopped.get());
+            return tasks;
+          });
+      Thread.sleep(BACKGROUND_TIME);
+      System.out.println("Its repairs are being queued:");
+      measureReports();
+      stopped.set(true);
+      System.out.printf("%,d repairs were queued%n", enqueued.get());
+    }
     catalog.downOrigins.clear();
+  }
+
+  /// Measures one page of each request that plans repairs and moves.
+  private void measurePlanning(List<CandidateOrigin> candidates) throws IOException {
+    var source = List.of("o0");
+    measureOnce(
+        "needed origins", CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(source));
+    measureOnce("trims", CatalogOutageContract.ENQUEUE_TRIMS, new EnqueueTrims(null, 2_000));
+    measureOnce(
+        "removed shards",
+        CatalogRegistryContract.ENQUEUE_REMOVED_SHARDS,
+        new EnqueueRemovedShards(null, 2_000));
+    measureOnce(
+        "drain obstacles",
+        CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
+        new FindDrainObstacles(source, candidates, 1, true, null));
+    measureOnce(
+        "restripes",
+        CatalogRestripeContract.ENQUEUE_RESTRIPES,
+        new EnqueueRestripes(null, 5_000, candidates));
+    measureOnce(
+        "drain moves",
+        CatalogRegistryContract.ENQUEUE_MOVES,
+        new EnqueueMoves(HealCause.DRAIN, source, candidates, 1_000, null));
+  }
+
+  /// Compares the rate of unbatched commits before a journal snapshot with that during one.
+  private void measureSnapshot() throws Exception {
+    IntFunction<Runnable> commit =
+        _ -> () -> catalog.call(CatalogContract.COMMIT_OBJECT, newCommit(catalog, session));
+    System.out.printf("before a snapshot: %,.0f commits/s%n", measureRate(1, commit));
+    long id =
+        catalog.call(CatalogJournalContract.CREATE_SNAPSHOT, new CreateSnapshot()).snapshotId();
+    var stopped = new AtomicBoolean();
+    try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
+      long startNanos = System.nanoTime();
+      var read =
+          executor.submit(() -> {
+            long rows = 0;
+            for (Long after = 0L; after != null && !stopped.get(); ) {
+              var page =
+                  catalog.call(
+                      CatalogJournalContract.READ_SNAPSHOT,
+                      new ReadSnapshot(id, after, 10_000, 2 << 20));
+              rows += page.rows().size();
+              after = page.nextAfter();
+            }
+            return rows / ((System.nanoTime() - startNanos) / 1e9);
+          });
+      for (int round = 0; round < 6 && !read.isDone(); round++) {
+        System.out.printf("during a snapshot: %,.0f commits/s%n", measureRate(1, commit));
+      }
+      stopped.set(true);
+      System.out.printf("snapshot: %,.0f rows/s%n", read.get());
+    }
   }
 
   /// Also prints CPU times, which depend less on other load than the duration of a long query.
@@ -353,7 +474,7 @@ public final class CatalogScalingBenchmark {
     double nodeSeconds = cpuSeconds(ProcessHandle.current());
     catalog.bus.request(method, request, Duration.ofHours(6).toMillis()).await();
     System.out.printf(
-        "%-26s %.1f s; CPU: database %.1f s, node %.1f s%n",
+        "%-26s %.2f s; CPU: database %.2f s, node %.2f s%n",
         name,
         (System.nanoTime() - startNanos) / 1e9,
         databaseCpuSeconds() - databaseSeconds,

@@ -1,13 +1,9 @@
 package io.kintsugi.catalog.heal;
 
-import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
-import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
-
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
-import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
@@ -23,7 +19,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -41,48 +38,19 @@ public final class BackfillEnqueuer {
       )\
       """;
 
-  /// Parameters: `$3` origins that are out, `$4` the independent failures, `$5` to `$7` the
-  /// candidate origins. A failure domain is free if it has no shard of the segment, or only
-  /// duplicates.
-  private static final String SHARDS_TO_BACKFILL =
+  /// `OFFSET 0` forces key lookups, regardless of planner statistics.
+  private static final String COPIES =
       PAGE
           + """
-          , copy AS MATERIALIZED (
-            SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, p.m,
-                   l.origin_id = ANY($3::text[]) AS is_out,
-          """
-          + "coalesce("
-          + OriginOutageRepository.IS_VALID_LOCATION
-          + ", false) AS valid"
-          + """
 
-              FROM page p JOIN location l USING (write_id) LEFT JOIN origin o USING (origin_id)
-          ), lacking AS (
-            SELECT c.*, row_number() OVER (PARTITION BY c.write_id, c.shard_index) = 1 AS first_copy
-              FROM copy c
-             WHERE c.valid AND c.is_out
-               AND NOT EXISTS (SELECT FROM copy x WHERE x.write_id = c.write_id
-                                  AND x.shard_index = c.shard_index AND x.valid AND NOT x.is_out)
-          ), target AS MATERIALIZED (
-            SELECT * FROM unnest($5::text[], $6::text[], $7::bool[]) AS s(origin_id, domain, usable)
-          ), free AS (
-            SELECT k.write_id, count(DISTINCT s.domain) AS domains
-              FROM (SELECT DISTINCT write_id FROM lacking) k JOIN target s ON s.usable
-             WHERE s.domain NOT IN (
-               SELECT y.domain FROM copy x JOIN target y USING (origin_id)
-                WHERE x.write_id = k.write_id AND NOT x.is_out AND NOT EXISTS (
-                  SELECT FROM copy z WHERE z.write_id = x.write_id AND z.shard_index = x.shard_index
-                     AND z.attempt_id <> x.attempt_id AND z.valid AND NOT z.is_out))
-             GROUP BY k.write_id
-          )
-          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id,
-                 k.m < greatest($4::int,
-                                count(*) FILTER (WHERE k.first_copy)
-                                    OVER (PARTITION BY k.write_id)) AS postponed,
-                 coalesce(f.domains, 0) > 0 AS has_free_domain
-            FROM lacking k LEFT JOIN free f USING (write_id)
-           ORDER BY k.write_id, k.shard_index
-          """;
+          SELECT p.write_id, p.m, l.shard_index, l.attempt_id, l.origin_id,
+                 coalesce(%s, false) AS valid
+            FROM page p
+            JOIN LATERAL (SELECT * FROM location WHERE write_id = p.write_id OFFSET 0) l ON true
+            LEFT JOIN origin o USING (origin_id)
+           ORDER BY p.write_id, l.shard_index
+          """
+              .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
   /// Fixes the end of the page before it is read, because segments are added and deleted
   /// concurrently.
@@ -141,57 +109,63 @@ public final class BackfillEnqueuer {
 
   public Future<BackfillsEnqueued> enqueueBackfills(EnqueueBackfills request) {
     var after = parseCursor(request.after(), request.max());
-    var candidates = new UnnestParameters(TEXT, TEXT, BOOL);
-    request
-        .candidates()
-        .forEach(candidate ->
-            candidates.add(candidate.originId(), candidate.domain(), candidate.writable()));
-    var outOriginIds = request.outOriginIds().toArray(String[]::new);
     return findPageEnd(after, request.max())
         .compose(page ->
-            db.query(
-                    SHARDS_TO_BACKFILL,
-                    candidates.values(after, page.end(), outOriginIds, request.outCount()))
+            db.query(COPIES, after, page.end())
                 .compose(rows -> {
-                  var plan = toPlan(rows);
+                  var plan = toPlan(rows, request);
                   return reports
                       .report(new ReportDamage(plan.damages, HealCause.BACKFILL, null, null))
                       .map(reported ->
                           new BackfillsEnqueued(
-                              reported.reported(),
-                              plan.waiting.size(),
-                              plan.deferred.size(),
-                              page.nextAfter()));
+                              reported.reported(), plan.waiting, plan.deferred, page.nextAfter()));
                 }));
   }
 
   private static final class BackfillPlan {
     final ArrayList<Damage> damages = new ArrayList<>();
-    final HashSet<UUID> waiting = new HashSet<>();
-    final HashSet<UUID> deferred = new HashSet<>();
+    long waiting;
+    long deferred;
   }
 
-  private static BackfillPlan toPlan(RowSet<Row> rows) {
+  private static BackfillPlan toPlan(RowSet<Row> rows, EnqueueBackfills request) {
+    var rowsBySegment = new LinkedHashMap<UUID, List<Row>>();
+    rows.forEach(row ->
+        rowsBySegment.computeIfAbsent(row.getUUID("write_id"), _ -> new ArrayList<>()).add(row));
     var plan = new BackfillPlan();
-    for (var row : rows) {
-      var writeId = row.getUUID("write_id");
-      if (row.getBoolean("postponed")) {
-        plan.deferred.add(writeId);
-      } else if (!row.getBoolean("has_free_domain")) {
-        plan.waiting.add(writeId);
-      } else {
-        plan.damages.add(
-            new Damage(
-                SqlIds.hex(writeId),
-                row.getInteger("shard_index"),
-                SqlIds.hex(row.getUUID("attempt_id")),
-                row.getString("origin_id"),
-                ShardStatus.ABSENT,
-                false,
-                "origin is out"));
+    rowsBySegment.forEach((writeId, copies) -> {
+      var decision =
+          BackfillDecision.of(
+              copies.getFirst().getInteger("m"),
+              copies.stream().map(BackfillEnqueuer::toCopy).toList(),
+              request);
+      switch (decision.outcome()) {
+        case COMPLETE -> {}
+        case DEFERRED -> plan.deferred++;
+        case NO_FREE_DOMAIN -> plan.waiting++;
+        case REBUILD -> decision.lacking().forEach(copy -> plan.damages.add(absent(writeId, copy)));
       }
-    }
+    });
     return plan;
+  }
+
+  private static BackfillDecision.Copy toCopy(Row row) {
+    return new BackfillDecision.Copy(
+        row.getInteger("shard_index"),
+        row.getUUID("attempt_id"),
+        row.getString("origin_id"),
+        row.getBoolean("valid"));
+  }
+
+  private static Damage absent(UUID writeId, BackfillDecision.Copy copy) {
+    return new Damage(
+        SqlIds.hex(writeId),
+        copy.index(),
+        SqlIds.hex(copy.attemptId()),
+        copy.originId(),
+        ShardStatus.ABSENT,
+        false,
+        "origin is out");
   }
 
   public Future<RemovedShardsEnqueued> enqueueRemovedShards(EnqueueRemovedShards request) {

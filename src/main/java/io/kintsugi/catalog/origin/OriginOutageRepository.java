@@ -56,7 +56,7 @@ public final class OriginOutageRepository {
 
   /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
   /// the one that went down last counts, so that successive failures are not treated as
-  /// simultaneous.
+  /// simultaneous. `OFFSET 0` makes the search stop at the first such shard.
   private static final String FIND_NEEDED =
       """
       SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_outage a ON a.origin_id = u.id
@@ -75,7 +75,8 @@ public final class OriginOutageRepository {
                      AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
                      AND q.incarnation = x.origin_incarnation
                      AND (NOT x.origin_id = ANY($1)
-                          OR (b.since, b.origin_id) > (a.since, a.origin_id))))
+                          OR (b.since, b.origin_id) > (a.since, a.origin_id)) OFFSET 0)
+              OFFSET 0)
            ORDER BY 1
           """;
 
