@@ -82,18 +82,18 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: 'kintsugi_origin_used_ratio{job="kintsugi",instance="a",origin="nas"}'
+      - series: 'kintsugi_pool_used_ratio{job="kintsugi",instance="a",layout="2+1"}'
         values: 0.81x89 0.8x30
     alert_rule_test:
-      - {alertname: KintsugiOriginFilling, eval_time: 14m}
-      - alertname: KintsugiOriginFilling
+      - {alertname: KintsugiPoolFilling, eval_time: 14m}
+      - alertname: KintsugiPoolFilling
         eval_time: 16m
         exp_alerts:
-          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+          - exp_labels: {severity: warning, job: kintsugi, layout: "2+1"}
             exp_annotations:
-              summary: Origin nas is more than 80% full
-              description: Add an origin and run kintsugi origins rebalance.
-      - {alertname: KintsugiOriginFilling, eval_time: 100m}
+              summary: The pool is more than 80% full for layout 2+1
+              description: kintsugi plan shows what another disk would give.
+      - {alertname: KintsugiPoolFilling, eval_time: 100m}
 
   - interval: 1m
     input_series:

@@ -44,13 +44,13 @@ groups:
           summary: Origin {{ $labels.origin }} is down
           description: kintsugi origins shows the reason.
 
-      - alert: KintsugiOriginFilling
-        expr: max by (job, origin) (kintsugi_origin_used_ratio) > 0.8
+      - alert: KintsugiPoolFilling
+        expr: max by (job, layout) (kintsugi_pool_used_ratio) > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Origin {{ $labels.origin }} is more than 80% full
-          description: Add an origin and run kintsugi origins rebalance.
+          summary: The pool is more than 80% full for layout {{ $labels.layout }}
+          description: kintsugi plan shows what another disk would give.
 
       - alert: KintsugiOriginFull
         expr: max by (job, origin) (kintsugi_origin_used_ratio) > 0.95

@@ -27,7 +27,7 @@ paths:
           x-data: {$ref: "#/components/schemas/Bucket"}
     put:
       operationId: putBucket
-      summary: Create or update a bucket; a new layout applies to subsequent writes
+      summary: Create or update a bucket; existing objects are re-encoded to a new layout
       tags: [buckets]
       x-permission: admin
       parameters:
@@ -80,6 +80,12 @@ components:
             m: {type: integer, minimum: 0, maximum: 8}
           required: [k, m]
           additionalProperties: false
+        layout_mode:
+          type: [string, "null"]
+          enum: [auto, fixed, null]
+          description: >-
+            Whether the layout follows the pool or was chosen. Null for a bucket of an earlier
+            release, which keeps its layout.
         class: {type: string, enum: [critical, important, standard]}
         strategy: {type: string}
         on_shortage: {type: string, enum: [degrade, refuse]}
@@ -125,7 +131,7 @@ components:
           additionalProperties: false
       required:
         [name, layout, class, strategy, on_shortage, warning, created_at, version, versioning,
-         quota, usage]
+         quota, usage, layout_mode]
       additionalProperties: false
 
     Buckets:
@@ -138,8 +144,17 @@ components:
     BucketChange:
       type: object
       properties:
+        confirm_lower_protection:
+          type: boolean
+          description: >-
+            Accepts that existing objects survive fewer losses. Without it, such a change fails
+            with 409 and the detail what=lowers-protection.
         layout:
-          type: object
+          type: [object, string]
+          pattern: "^auto$"
+          description: >-
+            A fixed layout, or "auto" to follow the pool, which is the default. "auto" keeps the
+            present parity; with confirm_lower_protection it sets the layout of a new bucket.
           properties:
             k: {type: integer, minimum: 1, maximum: 16}
             m: {type: integer, minimum: 0, maximum: 8}
@@ -251,7 +266,14 @@ components:
                 type: array
                 items: {type: string}
                 description: Unreachable origins that store shards of this bucket
-              warning: {type: [string, "null"]}
+              usable_bytes:
+                type: [integer, "null"]
+                description: >-
+                  How much more the pool can store in this layout; null without a known limit, and
+                  absent if unknown
+              warning:
+                type: [string, "null"]
+                description: Names unreachable origins, or a safer layout that the pool allows
             required:
               [bucket, layout, objects, bytes, survives_losses, objects_by_spare, oldest_verified,
                untagged_bytes, unreachable_origins, warning]

@@ -130,6 +130,9 @@ components:
         rewrite_untagged:
           type: boolean
           description: Whether data without keyed block tags is rewritten in the background
+        restripe_paused:
+          type: boolean
+          description: Whether the re-encoding of data to its bucket's layout is paused
         priority_mapping:
           type: object
           properties:
@@ -157,7 +160,7 @@ components:
       required:
         [version, max_concurrent_heals, emergency_heal_timeout, emergency_heal_timeout_seconds,
          auto_heal_enabled, heal_verification_required, priority_mapping, throttle_mbps,
-         rebuild_after, rebuild_after_seconds, rewrite_untagged]
+         rebuild_after, rebuild_after_seconds, rewrite_untagged, restripe_paused]
       additionalProperties: false
 
     HealPolicyChange:
@@ -172,6 +175,9 @@ components:
         rewrite_untagged:
           type: boolean
           description: Whether data without keyed block tags is rewritten in the background
+        restripe_paused:
+          type: boolean
+          description: Whether the re-encoding of data to its bucket's layout is paused
         priority_mapping:
           type: object
           properties:

@@ -31,6 +31,27 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/PoolStats"}}
 
+  /api/v1/pool/capacity:
+    get:
+      operationId: getPoolCapacity
+      summary: Get how much more can be stored in each layout
+      tags: [pool]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/PoolCapacity"}}
+
+  /api/v1/pool/plan:
+    post:
+      operationId: planPool
+      summary: Compute what adding, removing or replacing disks would give; changes nothing
+      tags: [pool]
+      x-permission: monitoring:read
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/PoolPlanRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/PoolPlan"}}
+
   /api/v1/pool/rebalance:
     post:
       operationId: rebalancePool
@@ -75,6 +96,119 @@ paths:
 
 components:
   schemas:
+    PoolCapacity:
+      type: object
+      properties:
+        origins: {type: integer}
+        total_bytes: {type: integer, description: "Before parity; a shared file system counts once"}
+        free_bytes: {type: integer}
+        unknown_origins:
+          type: array
+          items: {type: string}
+          description: Origins that are down, or that report no capacity and are assumed to have room
+        default_layout: {type: string}
+        layouts:
+          type: array
+          description: >-
+            The layouts in use, the one with the most data first. They share the same space. Empty
+            while the catalog is unavailable.
+          items:
+            type: object
+            properties:
+              layout: {type: string, description: "Such as 4+2, 4+2/refuse or replicated"}
+              buckets: {type: integer}
+              stored_bytes: {type: integer}
+              capacity_bytes:
+                type: [integer, "null"]
+                description: What fits on empty origins; null without a known limit
+              usable_bytes:
+                type: [integer, "null"]
+                description: How much more fits; null without a known limit
+              full_width_bytes:
+                type: [integer, "null"]
+                description: The part of usable_bytes that fits before writes use fewer data shards
+              unusable_bytes: {type: integer, description: Free space that this layout cannot use}
+              limited_by:
+                type: array
+                items: {type: string}
+                description: The origins that are full when no more fits
+            required:
+              [layout, buckets, stored_bytes, capacity_bytes, usable_bytes, full_width_bytes,
+               unusable_bytes, limited_by]
+            additionalProperties: false
+      required: [origins, total_bytes, free_bytes, unknown_origins, default_layout, layouts]
+      additionalProperties: false
+
+    PoolPlanRequest:
+      type: object
+      properties:
+        add:
+          type: array
+          maxItems: 256
+          items:
+            type: object
+            properties:
+              size: {type: [integer, string], description: "Bytes, or a size such as 4TB"}
+              node: {type: string, description: Required in a cluster; may be a new node}
+              domain: {type: string, description: Default a failure domain of its own}
+            required: [size]
+            additionalProperties: false
+        remove: {type: array, items: {type: string}}
+        replace:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              size: {type: [integer, string]}
+            required: [id, size]
+            additionalProperties: false
+      additionalProperties: false
+
+    PoolPlan:
+      type: object
+      properties:
+        present: {$ref: "#/components/schemas/PoolCapacity"}
+        planned:
+          type: object
+          properties:
+            origins: {type: integer}
+            total_bytes: {type: integer}
+            unknown_origins: {type: array, items: {type: string}}
+            default_layout: {type: string}
+            data_fits: {type: boolean, description: Whether the present data fits in its layouts}
+            used_ratio:
+              type: [number, "null"]
+              description: The part of the pool that it takes; null if a layout does not fit
+            layouts:
+              type: array
+              items:
+                type: object
+                properties:
+                  present_layout: {type: string}
+                  layout: {type: string, description: Differs if the buckets follow the pool}
+                  buckets: {type: array, items: {type: string}}
+                  fits: {type: boolean, description: Whether there are enough failure domains}
+                  survives_losses: {type: integer, description: -1 means unreadable}
+                  survives_group_losses:
+                    type: [integer, "null"]
+                    description: Of nodes or zones; null on a single node
+                  usable_bytes:
+                    type: [integer, "null"]
+                    description: Once the data is spread over all origins; null without a known limit
+                  immediate_bytes:
+                    type: [integer, "null"]
+                    description: Before that; also null if an origin is removed
+                required:
+                  [present_layout, layout, buckets, fits, survives_losses, survives_group_losses,
+                   usable_bytes, immediate_bytes]
+                additionalProperties: false
+          required:
+            [origins, total_bytes, unknown_origins, default_layout, data_fits, used_ratio, layouts]
+          additionalProperties: false
+      required: [present, planned]
+      additionalProperties: false
+
     PoolConfig:
       type: object
       properties:

@@ -1,8 +1,8 @@
 package io.kintsugi;
 
-import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.common.MountCheck;
 import io.kintsugi.common.MountProbe;
+import io.kintsugi.common.PoolTopology;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -59,7 +59,7 @@ final class LayoutReport {
 
   static List<String> describe(
       int originCount, List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
-    var layout = BucketValidator.defaultLayout(originCount);
+    var layout = PoolTopology.defaultLayout(originCount);
     var lines = new ArrayList<String>();
     lines.add(
         "layout %s on %s: %s"

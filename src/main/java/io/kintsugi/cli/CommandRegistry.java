@@ -22,6 +22,7 @@ import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
 import io.kintsugi.cli.command.NodesCommand;
 import io.kintsugi.cli.command.OriginsCommand;
+import io.kintsugi.cli.command.PlanCommand;
 import io.kintsugi.cli.command.PolicyCommand;
 import io.kintsugi.cli.command.PoolCommand;
 import io.kintsugi.cli.command.ProfilesCommand;
@@ -70,6 +71,7 @@ final class CommandRegistry {
           NodesCommand.class,
           OriginsCommand.class,
           PoolCommand.class,
+          PlanCommand.class,
           ScanCommand.class,
           HealCommand.class,
           PolicyCommand.class,

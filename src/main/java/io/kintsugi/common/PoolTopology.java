@@ -5,11 +5,13 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -116,6 +118,63 @@ public final class PoolTopology {
       OriginState origin, boolean writable, @Nullable Long availableBytes) {
     return new CandidateOrigin(
         origin.id(), origin.domain(), writable, availableBytes, groupOf(origin.id()));
+  }
+
+  /// Returns the layout of a new bucket on a single node with this many failure domains.
+  public static ErasureLayout defaultLayout(int domainCount) {
+    return switch (domainCount) {
+      case 0, 1 -> new ErasureLayout(1, 0);
+      case 2 -> new ErasureLayout(1, 1);
+      case 3 -> new ErasureLayout(2, 1);
+      case 4 -> new ErasureLayout(2, 2);
+      case 5 -> new ErasureLayout(3, 2);
+      case 6, 7 -> new ErasureLayout(4, 2);
+      default -> new ErasureLayout(6, 2);
+    };
+  }
+
+  /// Returns the layout of a new bucket on these origins.
+  public static ErasureLayout defaultLayout(Collection<OriginState> origins) {
+    var topology = of(origins);
+    long domains =
+        origins.stream()
+            .filter(origin -> !origin.flags().contains(OriginState.DRAINING))
+            .map(OriginState::domain)
+            .distinct()
+            .count();
+    var layout = defaultLayout((int) domains);
+    return topology.hasGroups() ? topology.fit(layout) : layout;
+  }
+
+  /// Returns whether data would survive fewer losses of disks, or of nodes or zones.
+  public boolean lowersProtection(ErasureLayout from, ErasureLayout to) {
+    return to.m() < from.m() || countSurvivedGroupLosses(to) < countSurvivedGroupLosses(from);
+  }
+
+  /// Returns how many groups a segment can lose if it is spread evenly; 0 without groups.
+  public int countSurvivedGroupLosses(ErasureLayout layout) {
+    var domainsByGroup = new HashMap<String, Set<String>>();
+    for (var origin : members) {
+      domainsByGroup
+          .computeIfAbsent(String.valueOf(groupOf(origin.id())), _ -> new HashSet<>())
+          .add(origin.domain());
+    }
+    var sizes =
+        domainsByGroup.values().stream().map(Set::size).sorted(Comparator.reverseOrder()).toList();
+    var shards = new int[sizes.size()];
+    int unplaced = layout.shards();
+    for (int round = 0; round < layout.m(); round++) {
+      for (int i = 0; i < shards.length && unplaced > 0 && sizes.get(i) > round; i++) {
+        shards[i]++;
+        unplaced--;
+      }
+    }
+    int losses = 0;
+    int parity = layout.m();
+    while (losses < shards.length - 1 && shards[losses] > 0 && shards[losses] <= parity) {
+      parity -= shards[losses++];
+    }
+    return losses;
   }
 
   /// Returns the number of failure domains. Requires [#hasGroups].

@@ -121,6 +121,7 @@ public final class PolicyContract {
   /// @param throttleMbps megabytes per second and origin for heals and scans while clients are
   ///   busy; null means the default
   /// @param rewriteUntagged whether to rewrite segments without block tags; null means no
+  /// @param restripePaused whether data keeps its layout for now; null means no
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -132,7 +133,8 @@ public final class PolicyContract {
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean rewriteUntagged) {
+      @Nullable Boolean rewriteUntagged,
+      @Nullable Boolean restripePaused) {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
 
@@ -165,11 +167,16 @@ public final class PolicyContract {
           queueCapacity,
           null,
           null,
+          null,
           null);
     }
 
     public boolean rewritesUntagged() {
       return Boolean.TRUE.equals(rewriteUntagged);
+    }
+
+    public boolean pausesRestripes() {
+      return Boolean.TRUE.equals(restripePaused);
     }
 
     public long effectiveThrottleMbps() {
@@ -246,7 +253,8 @@ public final class PolicyContract {
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean rewriteUntagged) {
+      @Nullable Boolean rewriteUntagged,
+      @Nullable Boolean restripePaused) {
     /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
         @Nullable Long expectedVersion,
@@ -262,6 +270,7 @@ public final class PolicyContract {
           autoHealEnabled,
           healVerificationRequired,
           priorityMapping,
+          null,
           null,
           null,
           null);

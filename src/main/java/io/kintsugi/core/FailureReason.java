@@ -55,6 +55,7 @@ public enum FailureReason {
   INVALID_PART,
   INVALID_PART_ORDER,
   KEY_BUSY,
+  LOWERS_PROTECTION,
   RETENTION_TOO_LONG,
 
   // Users.

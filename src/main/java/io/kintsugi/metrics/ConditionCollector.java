@@ -3,6 +3,8 @@ package io.kintsugi.metrics;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.ServiceSurvey;
+import io.kintsugi.common.capacity.LayoutAdvisor;
+import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.JobCollector;
 import io.kintsugi.contract.DatabaseContract;
@@ -39,6 +41,8 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
@@ -109,6 +113,7 @@ final class ConditionCollector {
 
   private @Nullable List<NodeRow> nodes;
   private List<NodeInfo> respondingNodes = List.of();
+  private @Nullable PoolCapacity pool;
   private @Nullable FenceState fence;
   private @Nullable DatabaseStatus database;
   private List<CompletedRepair> databaseRepairs = List.of();
@@ -153,6 +158,10 @@ final class ConditionCollector {
     poll(() ->
         request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
             .onComplete(result -> database = result.succeeded() ? result.result().status() : null));
+    poll(() ->
+        request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
+            .onComplete(
+                result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
     poll(this::pollHealRequests);
     poll(this::pollUnconfiguredOrigins);
     poll(() ->
@@ -292,6 +301,10 @@ final class ConditionCollector {
     var buckets = collector.buckets();
     if (buckets != null) {
       resources.put("bucket", withQuota(buckets).map(Bucket::name).toList());
+      if (pool != null) {
+        resources.put(
+            "layout", pool.layouts(buckets).stream().map(room -> room.layout().label()).toList());
+      }
     }
     return resources;
   }
@@ -314,6 +327,26 @@ final class ConditionCollector {
     if (quota.maxObjects() != null) {
       sink.accept(ConditionGauge.BUCKET_QUOTA_OBJECTS, labels, quota.maxObjects().doubleValue());
     }
+  }
+
+  private void collectCapacity(GaugeSink sink) {
+    var buckets = collector.buckets();
+    if (pool == null || buckets == null) {
+      return;
+    }
+    for (var room : pool.layouts(buckets)) {
+      var labels = Map.of("layout", room.layout().label());
+      if (Double.isFinite(room.capacityBytes())) {
+        sink.accept(ConditionGauge.POOL_USABLE_BYTES, labels, Math.rint(room.free().usableBytes()));
+        sink.accept(ConditionGauge.POOL_CAPACITY_BYTES, labels, Math.rint(room.capacityBytes()));
+      }
+      if (!Double.isNaN(room.usedRatio())) {
+        sink.accept(ConditionGauge.POOL_USED_RATIO, labels, room.usedRatio());
+      }
+    }
+    var advisor = new LayoutAdvisor(pool, buckets, false);
+    long underprotected = buckets.stream().filter(advisor::needsAttention).count();
+    sink.accept(ConditionGauge.BUCKETS_UNDERPROTECTED, Map.of(), (double) underprotected);
   }
 
   void collect(GaugeSink sink) {
@@ -340,6 +373,7 @@ final class ConditionCollector {
     }
     withQuota(requireNonNullElse(collector.buckets(), List.of()))
         .forEach(bucket -> collectQuota(bucket, sink));
+    collectCapacity(sink);
     collectNodes(sink);
     collectDatabaseRepairs(sink);
     if (database != null) {

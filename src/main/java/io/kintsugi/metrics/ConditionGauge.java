@@ -14,6 +14,10 @@ enum ConditionGauge {
   ORIGIN_FREE_INODES("Files that can still be created on the origin"),
   ORIGIN_USED_RATIO("Used fraction of the origin's capacity"),
   ORIGIN_DEVICE_FAILING("1 if SMART data, kernel errors or bad sectors indicate a failing disk"),
+  POOL_USABLE_BYTES("Data that still fits in the layout"),
+  POOL_CAPACITY_BYTES("Data that would fit in the layout if the origins were empty"),
+  POOL_USED_RATIO("Fraction of the layout's capacity that is no longer usable"),
+  BUCKETS_UNDERPROTECTED("Buckets without a fixed layout that the pool could protect better"),
   BUCKET_QUOTA_USED_RATIO(
       "Used fraction of the bucket's byte or object quota, whichever is higher"),
   BUCKET_QUOTA_BYTES("Byte quota of the bucket"),

@@ -12,14 +12,33 @@ import io.micrometer.core.instrument.Tags;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 
-/// Estimates when each origin will be full, from a least-squares line through its hourly usage in
-/// the last week.
+/// Estimates when each origin, or the pool in each layout, will be full, from a least-squares line
+/// through its hourly usage in the last week.
 final class FillForecast {
-  static final String METRIC = "origin_full_in_seconds";
+  /// What is forecast. Its metrics start with the name, and its series are told apart by `label`.
+  enum Subject {
+    ORIGIN("origin"),
+    POOL("layout");
 
-  /// Reported for an origin that does not grow, so that an alert about it resolves.
+    private final String label;
+
+    Subject(String label) {
+      this.label = label;
+    }
+
+    String metric() {
+      return prefix() + "_full_in_seconds";
+    }
+
+    private String prefix() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /// Reported if the usage does not grow, so that an alert about it resolves.
   static final double HORIZON_SECONDS = (double) Duration.ofDays(365).toSeconds();
 
   private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
@@ -29,13 +48,16 @@ final class FillForecast {
   private static final int MIN_HOURS = 12;
 
   private final RuntimeEnvironment env;
+  private final Subject subject;
   private final MultiGauge gauge;
 
-  FillForecast(RuntimeEnvironment env, MeterRegistry registry) {
+  FillForecast(RuntimeEnvironment env, MeterRegistry registry, Subject subject) {
+    this.subject = subject;
     this.env = env;
     gauge =
-        MultiGauge.builder(MetricDefinition.PREFIX + METRIC)
-            .description("Estimated time until the origin is full, at most a year")
+        MultiGauge.builder(MetricDefinition.PREFIX + subject.metric())
+            .description(
+                "Estimated time until the " + subject.prefix() + " is full, at most a year")
             .register(registry);
   }
 
@@ -44,24 +66,24 @@ final class FillForecast {
     long now = env.clock().millis();
     var filter =
         SampleFilter.of(
-            AnalyticsContract.SYSTEM_PREFIX + "origin_used_ratio",
+            AnalyticsContract.SYSTEM_PREFIX + subject.prefix() + "_used_ratio",
             now - PERIOD_MILLIS,
             now,
             Map.of());
     env.bus()
         .request(
             AnalyticsContract.AGGREGATE,
-            new AggregateQuery(filter, List.of("origin"), HOUR_MILLIS, HOUR_MILLIS, false))
+            new AggregateQuery(filter, List.of(subject.label), HOUR_MILLIS, HOUR_MILLIS, false))
         .map(result -> result.partial() ? List.<GroupSummary>of() : result.aggregates().groups())
         .otherwise(List.of())
-        .onSuccess(origins -> {
+        .onSuccess(groups -> {
           var rows = new ArrayList<MultiGauge.Row<?>>();
-          for (var origin : origins) {
-            var hours = origin.windows();
+          for (var group : groups) {
+            var hours = group.windows();
             if (hours.size() >= MIN_HOURS && hours.getLast().endMillis() > now - HOUR_MILLIS) {
               rows.add(
                   MultiGauge.Row.of(
-                      Tags.of("origin", origin.labels().getOrDefault("origin", "")),
+                      Tags.of(subject.label, group.labels().getOrDefault(subject.label, "")),
                       secondsUntilFull(hours)));
             }
           }

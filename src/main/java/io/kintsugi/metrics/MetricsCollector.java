@@ -36,6 +36,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -229,7 +230,12 @@ final class MetricsCollector {
     var all = origins.values();
     set(MetricDefinition.ORIGINS, all.size());
     set(MetricDefinition.ORIGINS_HEALTHY, all.stream().filter(MetricsCollector::isHealthy).count());
-    var withCapacity = all.stream().filter(OriginState::reportsCapacity).toList();
+    var disks = new HashSet<String>();
+    var withCapacity =
+        all.stream()
+            .filter(
+                origin -> origin.reportsCapacity() && disks.add(SnapshotCollector.diskOf(origin)))
+            .toList();
     set(
         MetricDefinition.ORIGIN_BYTES,
         withCapacity.stream().mapToLong(OriginState::totalBytes).sum());

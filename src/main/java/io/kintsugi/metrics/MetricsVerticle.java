@@ -70,8 +70,10 @@ public final class MetricsVerticle extends VerticleBase {
                     .onComplete(_ -> userMetrics.refreshNames()))
         .every(historyInterval)
         .start();
-    env.every(
-        historyInterval.multipliedBy(5), new FillForecast(env, prometheus.registry())::refresh);
+    for (var subject : FillForecast.Subject.values()) {
+      var forecast = new FillForecast(env, prometheus.registry(), subject);
+      env.every(historyInterval.multipliedBy(5), forecast::refresh);
+    }
     var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
     var queries =
         new SystemQueryHandler(

@@ -106,7 +106,7 @@ final class SeriesRequestHandler {
     var names = new TreeSet<>(store.names());
     names.addAll(MetricDefinition.names());
     names.addAll(userDefined);
-    names.add(FillForecast.METRIC);
+    Arrays.stream(FillForecast.Subject.values()).forEach(subject -> names.add(subject.metric()));
     Arrays.stream(ConditionGauge.values()).map(ConditionGauge::metricName).forEach(names::add);
     return new MetricNames(List.copyOf(names));
   }

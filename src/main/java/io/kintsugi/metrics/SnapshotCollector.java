@@ -159,7 +159,7 @@ final class SnapshotCollector {
     return MetricGroup.present(values);
   }
 
-  private static String diskOf(OriginState origin) {
+  static String diskOf(OriginState origin) {
     return origin.device() == null
         ? origin.id()
         : origin.node() + " " + origin.device() + " " + origin.totalBytes();

@@ -96,7 +96,8 @@ final class PolicyValidator {
         old.queueCapacity(),
         orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
         orElse(change.throttleMbps(), old.effectiveThrottleMbps()),
-        orElse(change.rewriteUntagged(), old.rewritesUntagged()));
+        orElse(change.rewriteUntagged(), old.rewritesUntagged()),
+        orElse(change.restripePaused(), old.pausesRestripes()));
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
@@ -133,7 +134,8 @@ final class PolicyValidator {
         orElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis(),
         old.throttleMbps(),
-        old.rewriteUntagged());
+        old.rewriteUntagged(),
+        old.restripePaused());
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {

@@ -19,6 +19,7 @@ import io.kintsugi.rest.resource.AlertRuleResource;
 import io.kintsugi.rest.resource.BackupResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
+import io.kintsugi.rest.resource.CapacityResource;
 import io.kintsugi.rest.resource.CatalogResource;
 import io.kintsugi.rest.resource.ClusterResource;
 import io.kintsugi.rest.resource.GcResource;
@@ -101,6 +102,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
+    routes.addAll(new CapacityResource(env).routes());
     routes.addAll(new ObjectResource(env).routes());
     routes.addAll(new TreeResource(env).routes());
     routes.addAll(new TreeMaintenanceResource(env).routes());

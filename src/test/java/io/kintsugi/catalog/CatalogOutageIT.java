@@ -397,6 +397,18 @@ class CatalogOutageIT {
   }
 
   @Test
+  void pauseDequeuesRestripesButStillCountsThem() {
+    putNarrowSegment("k");
+    var running = restripesOn(5);
+    var paused = new EnqueueRestripes(null, 1_000, running.candidates(), false, true);
+    assertThat(catalog.call(ENQUEUE_RESTRIPES, running).enqueued()).isEqualTo(1);
+    var page = catalog.call(ENQUEUE_RESTRIPES, paused);
+    assertThat(page.enqueued()).isZero();
+    assertThat(page.pending()).isEqualTo(1);
+    assertThat(catalog.call(ENQUEUE_RESTRIPES, running).enqueued()).as("resumed").isEqualTo(1);
+  }
+
+  @Test
   void restripeReplacesNarrowSegment() {
     var old = putNarrowSegment("k");
     var small = catalog.segment(session, 0, 0, 9_000, new ErasureLayout(1, 1));

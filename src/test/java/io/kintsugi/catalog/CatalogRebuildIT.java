@@ -333,7 +333,8 @@ class CatalogRebuildIT {
           new QuotaChange(random.nextInt(3) * (1L << 40), random.nextBoolean() ? 9_000L : null);
       catalog.call(
           UPDATE_BUCKET,
-          new UpdateBucket("photos", layout, "critical", null, "refuse", null, null, quota));
+          new UpdateBucket(
+              "photos", layout, "critical", null, "refuse", null, null, quota, null, null, true));
     }
 
     /// Deletes a random version or delete marker.

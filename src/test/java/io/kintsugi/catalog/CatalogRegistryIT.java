@@ -407,7 +407,9 @@ class CatalogRegistryIT {
 
   private void setLayout(int k, int m) {
     catalog.call(
-        UPDATE_BUCKET, new UpdateBucket("b-1", new ErasureLayout(k, m), null, null, null, null));
+        UPDATE_BUCKET,
+        new UpdateBucket(
+            "b-1", new ErasureLayout(k, m), null, null, null, null, null, null, null, null, true));
   }
 
   private Segment putSegment(long sizeBytes, int k, int m) {

@@ -29,9 +29,11 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -59,6 +61,27 @@ class CatalogVerticleIT {
   @AfterAll
   static void tearDown() {
     catalog.close();
+  }
+
+  @Test
+  void protectionOfStoredDataIsLoweredOnlyWithConfirmation() {
+    var created = catalog.call(CREATE_BUCKET, new CreateBucket("guarded", null, null, null));
+    assertThat(created.layoutMode()).isEqualTo(LayoutMode.AUTO);
+    catalog.put(catalog.openSession(), "guarded", "a");
+    var weaker = new ErasureLayout(6, 1);
+    var lower = new UpdateBucket("guarded", weaker, null, null, null, null);
+    assertThat(catalog.expectFailure(UPDATE_BUCKET, lower).detail("what"))
+        .isEqualTo("lowers-protection");
+    var confirmed =
+        new UpdateBucket("guarded", weaker, null, null, null, null, null, null, null, null, true);
+    assertThat(catalog.call(UPDATE_BUCKET, confirmed).layoutMode()).isEqualTo(LayoutMode.FIXED);
+
+    var replicate =
+        new UpdateBucket("guarded", null, null, PlacementStrategy.REPLICATED, null, null);
+    assertThat(catalog.call(UPDATE_BUCKET, replicate).layoutMode()).isEqualTo(LayoutMode.FIXED);
+    var encode = new UpdateBucket("guarded", null, null, PlacementStrategy.ROUND_ROBIN, null, null);
+    assertThat(catalog.expectFailure(UPDATE_BUCKET, encode).detail("what"))
+        .isEqualTo("lowers-protection");
   }
 
   @Test

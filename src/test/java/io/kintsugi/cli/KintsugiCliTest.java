@@ -372,9 +372,16 @@ class KintsugiCliTest {
                    {"role": "files", "total_bytes": 9000, "free_bytes": 9000}]}
       """;
 
+  private static final String CAPACITY =
+      """
+      {"total_bytes": 5000, "free_bytes": 2000, "unknown_origins": ["s3"], "layouts": [
+        {"layout": "2+1", "capacity_bytes": 400, "usable_bytes": 100, "unusable_bytes": 1850,
+         "limited_by": ["a", "b"]}]}
+      """;
+
   private static CliResult runStatus(Response durability) throws Exception {
     var health = new Response(200, "{\"status\":\"Degraded\"}");
-    return runWithResponses(List.of(health, new Response(200, ORIGINS), durability), "status");
+    return runWithResponses(List.of(health, new Response(200, CAPACITY), durability), "status");
   }
 
   @Test
@@ -386,7 +393,8 @@ class KintsugiCliTest {
           {"bucket": "b", "objects": 4, "survives_losses": 1, "warning": "Cannot reach nas"}]}
         """;
     assertThat(runStatus(new Response(200, durability)).out())
-        .contains("2.0 kB free of 5.0 kB", "unknown on 1 of 3 origins", "7 (1.5 kB)")
+        .contains("2.0 kB free of 5.0 kB", "unknown on s3", "7 (1.5 kB)")
+        .contains("100 B more fits as 2+1 (75% full); limited by a, b")
         .contains("1 further shard loss (weakest bucket: b)", "Cannot reach nas");
   }
 

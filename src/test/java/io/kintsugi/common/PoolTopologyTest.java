@@ -2,7 +2,6 @@ package io.kintsugi.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.testing.TopologyFixture;
@@ -21,7 +20,7 @@ class PoolTopologyTest {
     var topology =
         PoolTopology.of(TopologyFixture.nodes(IntStream.range(0, nodes).map(_ -> disks).toArray()));
 
-    assertThat(topology.fit(BucketValidator.defaultLayout(nodes * disks))).hasToString(layout);
+    assertThat(topology.fit(PoolTopology.defaultLayout(nodes * disks))).hasToString(layout);
   }
 
   @Test

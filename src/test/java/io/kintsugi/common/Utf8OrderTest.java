@@ -2,7 +2,6 @@ package io.kintsugi.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.object.ObjectListQuery;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -77,6 +76,6 @@ class Utf8OrderTest {
   @ParameterizedTest
   @CsvSource({"1,1,0", "2,1,1", "3,2,1", "4,2,2", "5,3,2", "6,4,2", "7,4,2", "8,6,2", "20,6,2"})
   void defaultLayoutDependsOnOriginCount(int origins, int k, int m) {
-    assertThat(BucketValidator.defaultLayout(origins)).isEqualTo(new ErasureLayout(k, m));
+    assertThat(PoolTopology.defaultLayout(origins)).isEqualTo(new ErasureLayout(k, m));
   }
 }

@@ -88,6 +88,7 @@ final class SyntheticStore {
             null,
             Map.of(),
             null,
+            null,
             null));
   }
 

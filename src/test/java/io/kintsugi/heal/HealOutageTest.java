@@ -175,6 +175,7 @@ class HealOutageTest {
             100,
             time.toMillis(),
             null,
+            null,
             null);
     services.policy.publish(services.env());
   }

@@ -129,6 +129,7 @@ class HealSimulationTest {
             100,
             null,
             throttleMbps,
+            null,
             null);
     simulation.run(services.policy::publish);
   }

@@ -42,7 +42,8 @@ class AlertFailoverIT {
       node.rest().patch(BASE + "/rules/" + rule, "{\"for\":\"8s\",\"resolve_after\":\"8s\"}");
     }
     // The test's origins share the host's file system, whose usage is unknown.
-    for (var rule : List.of("StorageCapacityWarning", "StorageCapacityCritical")) {
+    for (var rule :
+        List.of("StorageCapacityWarning", "StorageCapacityCritical", "OriginAlmostFull")) {
       node.rest().patch(BASE + "/rules/" + rule, "{\"enabled\":false}");
     }
     node.rest()

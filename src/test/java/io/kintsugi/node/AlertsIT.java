@@ -28,8 +28,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -41,6 +39,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 class AlertsIT {
   private static final int DISKS = 3;
   private static final long DISK_BYTES = 16 << 20;
+  private static final int RESERVE_BYTES = 256 << 10;
   private static final String BASE = "/api/v1/monitoring";
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -54,7 +53,7 @@ class AlertsIT {
     var file = writeFastVerticles(data);
     webhook = new WebhookReceiver();
     disks = SmallDisks.mount(data.resolve("origins"), DISKS + 1, DISK_BYTES);
-    node = disks.startNode(data, DISKS, 256 << 10, "--verticles", file.toString());
+    node = disks.startNode(data, DISKS, RESERVE_BYTES, "--verticles", file.toString());
     cli("channels add hook --type webhook --endpoint " + webhook.url());
     cli("buckets add drill --layout 2+1");
     try (var store = new NodeS3Client(node.s3Url())) {
@@ -100,21 +99,40 @@ class AlertsIT {
     node.rest().post("/api/v1/origins/disk-" + disk + "/check", "");
   }
 
-  @ParameterizedTest
-  @CsvSource({"85, warning", "97, critical"})
-  void fullDiskRaisesOneAlert(int percent, String severity) throws Exception {
-    var title = "Origin disk-2 is " + percent + "% full";
-    var filler = disks.hostPath(2).resolve("filler");
-    var fileSystem = disks.hostPath(2).toFile();
+  /// Leaves the given percentage of the space above the reserve.
+  private static void fill(int disk, int freePercent) throws Exception {
+    long freeBytes = RESERVE_BYTES + (DISK_BYTES - RESERVE_BYTES) * freePercent / 100;
+    var path = disks.hostPath(disk);
     Files.write(
-        filler, new byte[(int) (fileSystem.getUsableSpace() - DISK_BYTES * (100 - percent) / 100)]);
-    check(2);
+        path.resolve("filler"), new byte[(int) (path.toFile().getUsableSpace() - freeBytes)]);
+    check(disk);
+  }
+
+  private static void empty(int disk) throws Exception {
+    Files.delete(disks.hostPath(disk).resolve("filler"));
+    check(disk);
+  }
+
+  @Test
+  void fullDiskRaisesOneAlert() throws Exception {
+    var title = "Origin disk-2 is 97% full";
+    fill(2, 1);
     webhook.awaitAccepted("firing: " + title);
-    assertThat(cli("alerts list --source storage --resource disk-2").out())
-        .contains(title, severity);
-    Files.delete(filler);
-    check(2);
+    assertThat(cli("alerts list --source storage --resource disk-2").out()).contains(title);
+    empty(2);
     webhook.awaitAccepted("firing: " + title, "resolved: " + title);
+  }
+
+  @Test
+  void twoDisksFillThePoolAlthoughTheThirdHasRoom() throws Exception {
+    var title = "The pool is 85% full for layout 2+1";
+    fill(1, 15);
+    fill(2, 15);
+    webhook.awaitAccepted("firing: " + title);
+    assertThat(cli("status").out()).contains("limited by disk-1, disk-2");
+    empty(1);
+    webhook.awaitAccepted("firing: " + title, "resolved: " + title);
+    empty(2);
   }
 
   @Test
@@ -222,8 +240,7 @@ class AlertsIT {
   @Test
   void failedTaskRaisesOneAlert() throws Exception {
     // The repair has nowhere to write while the only eligible disk is full.
-    cli("rules set StorageCapacityCritical --enabled false");
-    cli("rules set StorageCapacityWarning --enabled false");
+    cli("rules set OriginAlmostFull --enabled false");
     var shard =
         new NodeShardFiles(disks.hostPath(data))
             .shards("drill", "object").stream()
@@ -249,10 +266,9 @@ class AlertsIT {
     webhook.awaitAccepted("firing: A heal task failed", "resolved: A heal task failed");
     await()
         .atMost(TIMEOUT)
-        .until(() ->
-            cli("rules test StorageCapacityWarning --json").json().path("breaching").asInt() == 0);
-    cli("rules set StorageCapacityCritical --enabled true");
-    cli("rules set StorageCapacityWarning --enabled true");
+        .until(
+            () -> cli("rules test OriginAlmostFull --json").json().path("breaching").asInt() == 0);
+    cli("rules set OriginAlmostFull --enabled true");
     node.rest().awaitFullRedundancy();
   }
 

@@ -167,7 +167,8 @@ class DashboardIT {
   void spaceOfPulledDiskIsNotCountedAsFree() throws Exception {
     open("");
     browser.awaitText(".stats", "4 of 4");
-    var capacity = textOf(".stats").replaceFirst("(?s).*(% of .* used).*", "$1");
+    browser.awaitText(".stats", "% full");
+    var capacity = textOf(".stats").replaceFirst("(?s).*?(\\d+% full).*", "$1");
     var disk = node.data().resolve("origins/disk-4");
     var pulled = Files.move(disk, temp.resolve("pulled"));
     try {

@@ -199,7 +199,8 @@ final class OperationsModel implements AutoCloseable {
     log("  layout " + bucket.name + " " + layout);
     rest.put(
         "/api/v1/buckets/" + bucket.name,
-        "{\"layout\":{\"k\":%d,\"m\":%d}}".formatted(layout.k(), layout.m()));
+        "{\"layout\":{\"k\":%d,\"m\":%d},\"confirm_lower_protection\":true}"
+            .formatted(layout.k(), layout.m()));
     bucket.layout = layout;
   }
 

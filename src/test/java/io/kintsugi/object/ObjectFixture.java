@@ -131,7 +131,8 @@ public final class ObjectFixture extends VerticleBase {
         origins.size(),
         null,
         replicated ? requiredAcks : null,
-        withStalled);
+        withStalled,
+        null);
   }
 
   private List<OriginRef> select(PlacementRequest request, int count, boolean useStalled) {

@@ -90,6 +90,7 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
@@ -103,6 +104,7 @@ import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -135,6 +137,7 @@ import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.TestPools;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
@@ -571,6 +574,7 @@ public final class RestBusStubs {
     stub(OutageContract.GET_OUTAGES, _ -> OUTAGES);
     stub(OutageContract.SET_LOST, _ -> OUTAGES);
     stub(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(DISK)));
+    stub(OriginCapacityContract.GET_POOL_SPACE, _ -> TestPools.ofSizes(100, 100).space());
     stub(
         OriginFileReadContract.LIST_FILE_ORIGINS,
         _ -> new Origins(List.of(origin("nas", HealthStatus.HEALTHY, MarkerState.OURS))));
@@ -623,7 +627,8 @@ public final class RestBusStubs {
         null,
         quota,
         usage,
-        null);
+        null,
+        LayoutMode.AUTO);
   }
 
   private void stubTrees() {

@@ -246,7 +246,8 @@ public final class FakeCatalogObjects {
         bucket.versioning(),
         BucketQuota.NONE,
         BucketUsage.ZERO,
-        remoteWrites);
+        remoteWrites,
+        null);
   }
 
   private synchronized BucketList buckets() {

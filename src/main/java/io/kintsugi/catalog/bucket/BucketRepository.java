@@ -28,9 +28,11 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -40,6 +42,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -52,7 +55,7 @@ import org.jspecify.annotations.Nullable;
 public final class BucketRepository {
   private static final String COLUMNS =
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region, "
-          + "remote_writes, remote_backlog_bytes, "
+          + "remote_writes, remote_backlog_bytes, layout_mode, "
           + BucketUsageCounters.COLUMNS;
 
   private final Database db;
@@ -79,18 +82,24 @@ public final class BucketRepository {
         .compose(given -> create(request, given.orElse(null), bucketClass));
   }
 
-  /// Returns empty if the pool is on a single node, or the origin feature is not running.
+  /// Returns empty if the origins are independent disks of a single node, or are unknown.
   private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
     if (request.layout() != null) {
       return Future.succeededFuture(Optional.of(request.layout()));
     }
-    return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(pool -> PoolTopology.of(pool.origins()))
-        .otherwise(PoolTopology.FLAT)
-        .map(topology ->
-            topology.hasGroups()
-                ? Optional.of(topology.fit(BucketValidator.defaultLayout(topology.countDomains())))
+    return listOrigins()
+        .map(origins ->
+            PoolTopology.of(origins).hasGroups()
+                    || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
+                ? Optional.of(PoolTopology.defaultLayout(origins))
                 : Optional.empty());
+  }
+
+  /// Returns no origins if the origin feature is not running.
+  private Future<List<OriginState>> listOrigins() {
+    return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(OriginContract.Origins::origins)
+        .otherwise(List.of());
   }
 
   private Future<Bucket> create(
@@ -121,16 +130,17 @@ public final class BucketRepository {
             "SELECT greatest(count(*), $1::int) - count(*) FILTER (WHERE state = 'removed') FROM"
                 + " origin",
             originCount.getAsInt())
-        .map(rows -> BucketValidator.defaultLayout(rows.iterator().next().getInteger(0)));
+        .map(rows -> PoolTopology.defaultLayout(rows.iterator().next().getInteger(0)));
   }
 
   private Future<RowSet<Row>> insert(
       SqlConnection tx, CreateBucket request, ErasureLayout layout, String bucketClass) {
     return Database.run(
         tx,
-        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, versioning)"
+        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, versioning,"
+            + " layout_mode)"
             + " VALUES ($1, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
-            + " FROM policy WHERE name = 'pool'), $6), 'degrade', $5, $7)"
+            + " FROM policy WHERE name = 'pool'), $6), 'degrade', $5, $7, $8)"
             + " ON CONFLICT (name) DO NOTHING RETURNING "
             + COLUMNS,
         request.name(),
@@ -139,7 +149,8 @@ public final class BucketRepository {
         bucketClass,
         request.region(),
         poolStrategy.get(),
-        request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null);
+        request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null,
+        (request.layout() == null ? LayoutMode.AUTO : LayoutMode.FIXED).label());
   }
 
   public Future<Bucket> get(GetBucket request) {
@@ -156,14 +167,23 @@ public final class BucketRepository {
 
   public Future<Bucket> update(UpdateBucket request) {
     BucketValidator.requireValidUpdate(request);
+    return request.layout() == null
+        ? update(request, PoolTopology.FLAT)
+        : listOrigins().compose(origins -> update(request, PoolTopology.of(origins)));
+  }
+
+  private Future<Bucket> update(UpdateBucket request, PoolTopology topology) {
     var layout = request.layout();
+    var mode =
+        request.layoutMode() == null && layout != null ? LayoutMode.FIXED : request.layoutMode();
     var quota = request.quota();
     // A versioning change waits for running commits, so that no version is overwritten under the
     // old mode after the response.
     var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
-      return Database.run(tx, "SELECT version FROM bucket WHERE name = $1 " + lock, request.name())
+      return Database.run(
+              tx, "SELECT " + COLUMNS + " FROM bucket WHERE name = $1 " + lock, request.name())
           .compose(rows ->
               rows.size() == 0 && quota != null
                   ? rejectQuotaOnTree(tx, request.name()).map(rows)
@@ -174,7 +194,9 @@ public final class BucketRepository {
                   : Future.succeededFuture(rows))
           .compose(rows -> updateRemoteWrites(tx, request).map(rows))
           .compose(rows -> {
-            requireVersion(rows, request);
+            var bucket = toSingleBucket(rows, request.name());
+            requireVersion(bucket.version(), request);
+            BucketValidator.requireProtectionKept(bucket, request, topology);
             return Database.run(
                 tx,
                 "UPDATE bucket SET k = coalesce($2, k), m = coalesce($3, m),"
@@ -182,7 +204,8 @@ public final class BucketRepository {
                     + " on_shortage = coalesce($6, on_shortage),"
                     + " versioning = coalesce($7, versioning), version = version + 1,"
                     + " quota_bytes = nullif(coalesce($8, quota_bytes), $10),"
-                    + " quota_objects = nullif(coalesce($9, quota_objects), $10)"
+                    + " quota_objects = nullif(coalesce($9, quota_objects), $10),"
+                    + " layout_mode = coalesce($11, layout_mode)"
                     + " WHERE name = $1 RETURNING "
                     + COLUMNS,
                 request.name(),
@@ -194,7 +217,8 @@ public final class BucketRepository {
                 request.versioning(),
                 quota == null ? null : quota.maxBytes(),
                 quota == null ? null : quota.maxObjects(),
-                QuotaChange.NO_LIMIT);
+                QuotaChange.NO_LIMIT,
+                mode == null ? null : mode.label());
           })
           .compose(rows ->
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
@@ -288,7 +312,17 @@ public final class BucketRepository {
         row.getString("versioning"),
         BucketUsageCounters.toQuota(row),
         BucketUsageCounters.toUsage(row),
-        RemoteWritePolicy.of(row.getString("remote_writes"), row.getLong("remote_backlog_bytes")));
+        RemoteWritePolicy.of(row.getString("remote_writes"), row.getLong("remote_backlog_bytes")),
+        toLayoutMode(row));
+  }
+
+  /// The node creates the internal buckets, and never with a layout.
+  private static @Nullable LayoutMode toLayoutMode(Row row) {
+    var label = row.getString("layout_mode");
+    if (label == null) {
+      return row.getString("name").startsWith(".") ? LayoutMode.AUTO : null;
+    }
+    return LabeledEnum.parse(LayoutMode.class, label);
   }
 
   private static Future<Row> logChange(
@@ -311,7 +345,8 @@ public final class BucketRepository {
                 quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
                 documents,
                 row.getString("remote_writes"),
-                row.getLong("remote_backlog_bytes")))
+                row.getLong("remote_backlog_bytes"),
+                row.getString("layout_mode")))
         .map(_ -> row);
   }
 
@@ -333,12 +368,8 @@ public final class BucketRepository {
     return rows.iterator().next();
   }
 
-  private static void requireVersion(RowSet<Row> rows, UpdateBucket request) {
-    if (rows.size() == 0) {
-      throw CatalogErrors.bucketNotFound(request.name());
-    }
+  private static void requireVersion(long version, UpdateBucket request) {
     @Nullable Long expectedVersion = request.ifVersion();
-    long version = rows.iterator().next().getLong(0);
     if (expectedVersion != null && expectedVersion != version) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,

@@ -2,14 +2,20 @@ package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.object.VersioningMode;
+import io.kintsugi.common.PoolTopology;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.Pure;
+import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Validates bucket names and settings, and chooses the default erasure layout.
+/// Validates bucket names and settings.
 @Pure
 public final class BucketValidator {
   private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
@@ -26,18 +32,6 @@ public final class BucketValidator {
   private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
 
   private BucketValidator() {}
-
-  public static ErasureLayout defaultLayout(int originCount) {
-    return switch (originCount) {
-      case 0, 1 -> new ErasureLayout(1, 0);
-      case 2 -> new ErasureLayout(1, 1);
-      case 3 -> new ErasureLayout(2, 1);
-      case 4 -> new ErasureLayout(2, 2);
-      case 5 -> new ErasureLayout(3, 2);
-      case 6, 7 -> new ErasureLayout(4, 2);
-      default -> new ErasureLayout(6, 2);
-    };
-  }
 
   static @Nullable String layoutWarning(ErasureLayout layout) {
     return layout.m() == 0 ? "Layout " + layout + " has no redundancy" : null;
@@ -76,6 +70,36 @@ public final class BucketValidator {
     var quota = update.quota();
     if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
       throw CatalogErrors.invalid("A quota must not be negative");
+    }
+  }
+
+  /// A bucket without data has nothing to lose, so changing it is like creating it.
+  static void requireProtectionKept(Bucket bucket, UpdateBucket update, PoolTopology topology) {
+    if (Boolean.TRUE.equals(update.confirmLowerProtection())
+        || bucket.usage().equals(BucketUsage.ZERO)) {
+      return;
+    }
+    var layout = Objects.requireNonNullElse(update.layout(), bucket.layout());
+    String change = null;
+    if (topology.lowersProtection(bucket.layout(), layout)) {
+      change =
+          "layout %s survives fewer losses of %s than %s"
+              .formatted(
+                  layout,
+                  layout.m() < bucket.layout().m() ? "disks" : "nodes or zones",
+                  bucket.layout());
+    } else if (bucket.strategy() == PlacementStrategy.REPLICATED
+        && update.strategy() != null
+        && update.strategy() != PlacementStrategy.REPLICATED) {
+      change = "layout %s would replace the copies on every origin".formatted(layout);
+    }
+    if (change != null) {
+      throw CatalogErrors.conflict(
+          FailureReason.LOWERS_PROTECTION,
+          ("Cannot lower the protection of bucket %s without confirmation: %s, and existing objects"
+                  + " are re-encoded. Repeat with --confirm-lower-protection (REST:"
+                  + " confirm_lower_protection).")
+              .formatted(bucket.name(), change));
     }
   }
 

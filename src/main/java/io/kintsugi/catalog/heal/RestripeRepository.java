@@ -107,7 +107,8 @@ public final class RestripeRepository {
             OR ($8 AND c.format = 1)
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-        SELECT write_id, 'relay', 0, 'Background', m FROM mismatched WHERE replicated OR fits
+        SELECT write_id, 'relay', 0, 'Background', m FROM mismatched
+         WHERE (replicated OR fits) AND NOT $9
          ORDER BY write_id
         ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
         RETURNING write_id
@@ -116,7 +117,7 @@ public final class RestripeRepository {
           FROM mismatched c CROSS JOIN LATERAL (
                SELECT task_id FROM heal_task t
                 WHERE t.write_id = c.write_id AND t.state = 'open' AND t.owner IS NULL
-                  AND NOT t.unrecoverable AND NOT c.replicated
+                  AND NOT t.unrecoverable AND NOT c.replicated AND NOT $9
                   AND CASE WHEN c.fits
                            THEN t.cause IN ('drain', 'rebalance')
                                 OR (t.cause <> 'relay' AND t.failures > 0)
@@ -134,6 +135,22 @@ public final class RestripeRepository {
       """
           .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS, IS_CONCENTRATED);
 
+  /// SQL condition: task `t` is an unclaimed restripe of a segment after `$1` and up to `$2`.
+  private static final String IS_QUEUED =
+      "t.state = 'open' AND t.owner IS NULL AND t.cause = 'relay' AND t.write_id > $1"
+          + " AND ($2::uuid IS NULL OR t.write_id <= $2)";
+
+  /// Waits for concurrent damage reports on these tasks, so that [#DEQUEUE] sees them.
+  private static final String LOCK_QUEUED =
+      "SELECT FROM heal_task t WHERE " + IS_QUEUED + " ORDER BY write_id FOR UPDATE";
+
+  /// Keeps the tasks that also stand for a repair.
+  private static final String DEQUEUE =
+      "UPDATE heal_task t SET state = 'done', outcome = 'interrupted', completed = now() WHERE "
+          + IS_QUEUED
+          + " AND NOT t.requested AND t.failures = 0"
+          + " AND NOT EXISTS (SELECT FROM heal_damage d WHERE d.task_id = t.task_id)";
+
   private static final String LOCK_OLD =
       """
       SELECT s.live, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, v.bucket_id
@@ -150,15 +167,25 @@ public final class RestripeRepository {
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
     var leading = toParameters(request.candidates()).values(after, request.max());
-    var values = Arrays.copyOf(leading, leading.length + 1);
+    var values = Arrays.copyOf(leading, leading.length + 2);
+    boolean paused = Boolean.TRUE.equals(request.paused());
     values[leading.length] = request.rewriteUntagged();
+    values[leading.length + 1] = paused;
     return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
-        .map(rows -> {
+        .compose(rows -> {
           var row = rows.iterator().next();
-          boolean lastPage = row.getLong(1) < request.max();
-          return new RestripesEnqueued(
-              row.getLong(0), row.getLong(3), lastPage ? null : SqlIds.hex(row.getUUID(2)));
+          var last = row.getLong(1) < request.max() ? null : row.getUUID(2);
+          var page =
+              new RestripesEnqueued(
+                  row.getLong(0), row.getLong(3), last == null ? null : SqlIds.hex(last));
+          return paused ? dequeue(after, last).map(page) : Future.succeededFuture(page);
         });
+  }
+
+  private Future<?> dequeue(UUID after, @Nullable UUID last) {
+    return db.inTransaction(tx ->
+        Database.run(tx, LOCK_QUEUED, after, last)
+            .compose(_ -> Database.run(tx, DEQUEUE, after, last)));
   }
 
   /// Returns the columns of the `target` relation.

@@ -226,8 +226,8 @@ public final class ChangeReplayer {
   private Future<?> createBucket(BucketSaved bucket) {
     return run(
             "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
-                + " versioning)"
-                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+                + " versioning, layout_mode)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
             bucket.name(),
             bucket.layout().k(),
             bucket.layout().m(),
@@ -237,7 +237,8 @@ public final class ChangeReplayer {
             bucket.region(),
             bucket.created().atOffset(ZoneOffset.UTC),
             bucket.version(),
-            bucket.versioning())
+            bucket.versioning(),
+            bucket.layoutMode())
         .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
   }
 
@@ -252,7 +253,7 @@ public final class ChangeReplayer {
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
             + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10,"
-            + " remote_writes = $11, remote_backlog_bytes = $12 WHERE name = $1",
+            + " remote_writes = $11, remote_backlog_bytes = $12, layout_mode = $13 WHERE name = $1",
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),
@@ -264,7 +265,8 @@ public final class ChangeReplayer {
         quota.maxBytes(),
         quota.maxObjects(),
         bucket.remoteWrites(),
-        bucket.remoteBacklogBytes());
+        bucket.remoteBacklogBytes(),
+        bucket.layoutMode());
   }
 
   private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {

@@ -93,7 +93,8 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
           bucket.path("name").asText(),
           formatObjects(bucket),
           formatSize(bucket),
-          formatLayout(bucket.path("layout")),
+          formatLayout(bucket.path("layout"))
+              + (bucket.path("layout_mode").asText().equals("auto") ? " (auto)" : ""),
           bucket.path("class").asText("-"),
           bucket.path("strategy").asText("-"),
           bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
@@ -126,8 +127,14 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     @Option(
         names = "--layout",
         paramLabel = "K+M",
-        description = "Data and parity shards. Existing objects are re-encoded.")
+        description =
+            "Data and parity shards, or 'auto' to follow the pool. Existing objects are re-encoded.")
     private @Nullable String layout;
+
+    @Option(
+        names = "--confirm-lower-protection",
+        description = "Accepts that existing objects survive fewer losses.")
+    private boolean confirmLowerProtection;
 
     @Option(names = "--class", description = "critical, important or standard.")
     private @Nullable String bucketClass;
@@ -175,11 +182,16 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
 
     JsonNode toJson() {
       var body = AdminApiClient.object();
-      if (layout != null) {
+      if (confirmLowerProtection) {
+        body.put("confirm_lower_protection", true);
+      }
+      if ("auto".equals(layout)) {
+        body.put("layout", layout);
+      } else if (layout != null) {
         var parts = layout.split("\\+", -1);
         if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
           throw new CliException(
-              "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
+              "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2, or auto");
         }
         body.putObject("layout")
             .put("k", Integer.parseInt(parts[0]))

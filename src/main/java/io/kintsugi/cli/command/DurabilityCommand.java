@@ -45,7 +45,8 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
 
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
-        new TextTable("BUCKET", "LAYOUT", "OBJECTS", "SIZE", "SURVIVES", "OLDEST VERIFICATION");
+        new TextTable(
+            "BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "OLDEST VERIFICATION");
     for (var bucket : durability.path("buckets")) {
       int survives = bucket.path("survives_losses").asInt();
       table.row(
@@ -53,6 +54,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
           BucketsCommand.formatLayout(bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
+          StatusCommand.formatRoom(bucket.path("usable_bytes")),
           survives < 0
               ? "UNREADABLE objects"
               : survives
@@ -76,7 +78,9 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
             uploading == 1 ? "object" : "objects",
             UnitFormat.bytes(bucket.at("/awaiting_upload/bytes").asLong()));
       }
-      if (bucket.hasNonNull("warning")) {
+      if (bucket.hasNonNull("warning") && bucket.path("unreachable_origins").isEmpty()) {
+        out.println(indent + "WARNING: " + bucket.path("warning").asText());
+      } else if (bucket.hasNonNull("warning")) {
         out.printf(
             "%sUNKNOWN in %s: %s%n",
             indent, bucket.path("bucket").asText(), bucket.path("warning").asText());

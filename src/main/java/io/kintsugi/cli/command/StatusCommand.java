@@ -9,11 +9,11 @@ import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import io.kintsugi.cli.output.ValueFormat;
 import java.io.UncheckedIOException;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
 /// `kintsugi status`: shows capacity, objects, durability and the health of each subsystem.
@@ -22,11 +22,13 @@ import picocli.CommandLine.Command;
     mixinStandardHelpOptions = true,
     description = "Shows capacity, objects, durability and subsystem health.")
 public final class StatusCommand extends Subcommand implements Callable<Integer> {
+  private static final int MAX_BUCKET_WARNINGS = 5;
+
   @Override
   public Integer call() {
     var api = api();
     var status = (ObjectNode) api.get("/status/health");
-    status.set("capacity", fetchSection(() -> sumCapacity(api.get("/api/v1/origins"))));
+    status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
     status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
     status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
     return root().print(status, () -> print(status));
@@ -41,40 +43,6 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
   }
 
-  /// Origins with the same node, device and size are taken to share a file system and count once.
-  private static JsonNode sumCapacity(JsonNode origins) {
-    var fileSystems = new HashSet<String>();
-    long totalBytes = 0;
-    long freeBytes = 0;
-    int known = 0;
-    int unknown = 0;
-    for (var origin : origins.path("origins")) {
-      if (!origin.path("role").asText().equals("shards")) {
-        continue;
-      }
-      if (origin.hasNonNull("total_bytes") && !origin.path("health").asText().equals("unhealthy")) {
-        known++;
-        if (!origin.hasNonNull("device")
-            || fileSystems.add(
-                origin.path("node").asText()
-                    + " "
-                    + origin.get("device").asText()
-                    + " "
-                    + origin.get("total_bytes").asText())) {
-          totalBytes += origin.path("total_bytes").asLong();
-          freeBytes += origin.path("free_bytes").asLong();
-        }
-      } else {
-        unknown++;
-      }
-    }
-    return AdminApiClient.object()
-        .put("total_bytes", totalBytes)
-        .put("free_bytes", freeBytes)
-        .put("known_origins", known)
-        .put("unknown_origins", unknown);
-  }
-
   private void print(JsonNode status) {
     out()
         .printf(
@@ -83,6 +51,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
             status.path("version").asText("-"),
             ValueFormat.format("uptime_seconds", status.path("uptime_seconds")));
     var durability = status.path("durability");
+    status.at("/capacity/layouts").forEach(layout -> printLine("Usable", describeUsable(layout)));
     printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
     printSection("Objects", durability, StatusCommand::describeObjects);
     printSection("Durability", durability, StatusCommand::describeDurability);
@@ -91,6 +60,11 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       if (bucket.hasNonNull("warning")) {
         warnings.add(bucket.path("warning").asText());
       }
+    }
+    if (warnings.size() > MAX_BUCKET_WARNINGS) {
+      int omitted = warnings.size() - MAX_BUCKET_WARNINGS;
+      warnings.retainAll(warnings.stream().limit(MAX_BUCKET_WARNINGS).toList());
+      warnings.add(omitted + " more; see 'kintsugi durability'");
     }
     warnings.addAll(durability.path("shared_devices").findValuesAsText("warning"));
     durability.path("warnings").forEach(warning -> warnings.add(warning.asText()));
@@ -124,17 +98,49 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   }
 
   private static String describeCapacity(JsonNode capacity) {
-    int known = capacity.path("known_origins").asInt();
-    int unknown = capacity.path("unknown_origins").asInt();
-    return known == 0
+    var unknown = capacity.path("unknown_origins");
+    return capacity.path("total_bytes").asLong() == 0
         ? "unknown"
         : "%s free of %s before parity%s"
             .formatted(
                 UnitFormat.bytes(capacity.path("free_bytes").asLong()),
                 UnitFormat.bytes(capacity.path("total_bytes").asLong()),
-                unknown == 0
-                    ? ""
-                    : "; unknown on %d of %d origins".formatted(unknown, known + unknown));
+                unknown.isEmpty() ? "" : "; unknown on " + join(unknown));
+  }
+
+  /// Describes the room of one layout. Names the limiting origins if they waste a tenth of it.
+  static String describeUsable(JsonNode layout) {
+    var usable = layout.path("usable_bytes");
+    var name = layout.path("layout").asText();
+    if (!usable.isNumber()) {
+      return "no known limit for " + name;
+    }
+    long capacityBytes = layout.path("capacity_bytes").asLong();
+    if (capacityBytes == 0) {
+      return "nothing fits as " + name + ": too few origins accept writes";
+    }
+    var text =
+        "%s more fits as %s (%d%% full)"
+            .formatted(
+                formatRoom(usable),
+                name,
+                Math.max(0, Math.round(100 - 100 * usable.asDouble() / capacityBytes)));
+    long unusableBytes = layout.path("unusable_bytes").asLong();
+    return unusableBytes > usable.asLong() / 10 && !layout.path("limited_by").isEmpty()
+        ? "%s; limited by %s, which leaves %s of the others unused"
+            .formatted(text, join(layout.path("limited_by")), UnitFormat.bytes(unusableBytes))
+        : text;
+  }
+
+  static String formatRoom(JsonNode bytes) {
+    if (bytes.isMissingNode()) {
+      return "unknown";
+    }
+    return bytes.isNumber() ? UnitFormat.bytes(bytes.asLong()) : "no known limit";
+  }
+
+  static String join(JsonNode names) {
+    return names.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
   }
 
   private static String describeObjects(JsonNode durability) {

@@ -22,6 +22,7 @@ import picocli.CommandLine.Parameters;
     description = "Lists and controls scans, heals, drains and periodic jobs.")
 public final class TasksCommand extends Subcommand implements Callable<Integer> {
   private static final String SWEEP = "/admin/policy/retention/sweep";
+  private static final String RESTRIPE = "auto/restripe";
   private static final String DRAIN_PREFIX = "drain/";
 
   private static final String ALL_DESCRIPTION = "Also lists the periodic jobs that are idle.";
@@ -109,12 +110,12 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     return details.toString();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Pauses a scan or drain.")
+  @Command(mixinStandardHelpOptions = true, description = "Pauses a scan, drain or restripe.")
   int pause(@Parameters(paramLabel = "ID") String id) {
     return control(id, "pause");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Resumes a scan or drain.")
+  @Command(mixinStandardHelpOptions = true, description = "Resumes a scan, drain or restripe.")
   int resume(@Parameters(paramLabel = "ID") String id) {
     return control(id, "resume");
   }
@@ -129,6 +130,12 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
   private int control(String id, String action) {
     var body = AdminApiClient.object().put("action", action);
     boolean cancel = action.equals("cancel");
+    if (!cancel && id.equals(RESTRIPE)) {
+      boolean pause = action.equals("pause");
+      var change = AdminApiClient.object().put("restripe_paused", pause);
+      return printMessage(
+          api().put("/admin/policy/heal", change, null), id + (pause ? " paused" : " resumed"));
+    }
     JsonNode data;
     if (id.startsWith("scan-") || (cancel && id.startsWith("heal-"))) {
       var kind = id.substring(0, id.indexOf('-'));
@@ -149,8 +156,8 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + action
               + " task "
               + id
-              + ". Scans and drains can be paused; heal requests,"
-              + " rebalances and retention sweeps can also be cancelled.");
+              + ". Scans, drains and restripes can be paused. Scans, drains, heal requests,"
+              + " rebalances and retention sweeps can be cancelled.");
     }
     return printMessage(
         data, id + " " + data.path(data.has("status") ? "status" : "state").asText());

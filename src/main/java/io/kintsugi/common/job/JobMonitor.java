@@ -71,7 +71,7 @@ public final class JobMonitor {
     return serve(bus, () -> new JobReport(summary(), List.of()));
   }
 
-  MessageBus.Registration serve(MessageBus bus, Supplier<JobReport> report) {
+  public MessageBus.Registration serve(MessageBus bus, Supplier<JobReport> report) {
     return bus.handle(JobContract.of(kind, subject), _ -> Future.succeededFuture(report.get()));
   }
 

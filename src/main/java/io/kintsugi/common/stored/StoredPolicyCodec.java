@@ -65,7 +65,8 @@ public final class StoredPolicyCodec {
             policy.queueCapacity(),
             policy.rebuildAfterMillis(),
             policy.throttleMbps(),
-            policy.rewriteUntagged()));
+            policy.rewriteUntagged(),
+            policy.restripePaused()));
   }
 
   public static String encode(SystemState state) {
@@ -137,7 +138,8 @@ public final class StoredPolicyCodec {
         policy.queueCapacity(),
         policy.rebuildAfterMillis(),
         policy.throttleMbps(),
-        policy.rewriteUntagged());
+        policy.rewriteUntagged(),
+        policy.restripePaused());
   }
 
   public static SystemState decodeSystemState(String json) {

@@ -7,6 +7,7 @@ import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.RemoteWriteMode;
 import io.kintsugi.contract.model.RemoteWritePolicy;
@@ -80,6 +81,7 @@ public final class CatalogContract {
   /// @param version incremented by each update of the settings; used as the REST ETag
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
   /// @param remoteWrites null for the default
+  /// @param layoutMode null for a bucket of an earlier release, whose layout may have been chosen
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -92,7 +94,8 @@ public final class CatalogContract {
       @Nullable String versioning,
       BucketQuota quota,
       BucketUsage usage,
-      @Nullable RemoteWritePolicy remoteWrites) {
+      @Nullable RemoteWritePolicy remoteWrites,
+      @Nullable LayoutMode layoutMode) {
     public RemoteWritePolicy remoteWritePolicy() {
       return remoteWrites == null ? RemoteWritePolicy.DEFAULT : remoteWrites;
     }
@@ -118,6 +121,7 @@ public final class CatalogContract {
           null,
           BucketQuota.NONE,
           BucketUsage.ZERO,
+          null,
           null);
     }
   }
@@ -126,7 +130,7 @@ public final class CatalogContract {
   ///
   /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
   ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2); in a cluster, one that survives the loss of a
-  ///   node
+  ///   node. Such a bucket follows the pool.
   /// @param region the region sent by the client; stored only for GetBucketLocation
   /// @param documents the initial configuration documents
   public record CreateBucket(
@@ -158,12 +162,15 @@ public final class CatalogContract {
     }
   }
 
-  /// Updates the non-null settings of a bucket. A new layout applies to subsequent writes. Fails
-  /// with NOT_FOUND (`what=bucket`), PRECONDITION_FAILED, or CONFLICT (`what=bucket-state`) if it
+  /// Updates the non-null settings of a bucket. Its data is restriped to a new layout. Fails with
+  /// NOT_FOUND (`what=bucket`), PRECONDITION_FAILED, or CONFLICT (`what=bucket-state`) if it
   /// suspends the versioning of a bucket with Object Lock. A quota on a tree is INVALID_REQUEST.
   ///
   /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
+  /// @param layoutMode if null, a given layout becomes fixed
+  /// @param confirmLowerProtection unless true, a change after which existing data would survive
+  ///   fewer losses fails with CONFLICT (`what=lowers-protection`)
   public record UpdateBucket(
       String name,
       @Nullable ErasureLayout layout,
@@ -173,7 +180,9 @@ public final class CatalogContract {
       @Nullable Long ifVersion,
       @Nullable String versioning,
       @Nullable QuotaChange quota,
-      @Nullable RemoteWritesChange remoteWrites) {
+      @Nullable RemoteWritesChange remoteWrites,
+      @Nullable LayoutMode layoutMode,
+      @Nullable Boolean confirmLowerProtection) {
     public UpdateBucket(
         String name,
         @Nullable ErasureLayout layout,
@@ -183,7 +192,37 @@ public final class CatalogContract {
         @Nullable Long ifVersion,
         @Nullable String versioning,
         @Nullable QuotaChange quota) {
-      this(name, layout, bucketClass, strategy, onShortage, ifVersion, versioning, quota, null);
+      this(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          ifVersion,
+          versioning,
+          quota,
+          null,
+          null,
+          null);
+    }
+
+    /// Returns this update with a layout that is not the operator's choice.
+    ///
+    /// @param newLayout null to keep the present one
+    /// @param version the version of the bucket for which the layout was found
+    public UpdateBucket withAutomaticLayout(@Nullable ErasureLayout newLayout, long version) {
+      return new UpdateBucket(
+          name,
+          newLayout,
+          bucketClass,
+          strategy,
+          onShortage,
+          ifVersion == null ? version : ifVersion,
+          versioning,
+          quota,
+          remoteWrites,
+          LayoutMode.AUTO,
+          confirmLowerProtection);
     }
 
     public UpdateBucket(

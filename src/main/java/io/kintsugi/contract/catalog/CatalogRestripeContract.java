@@ -25,10 +25,15 @@ public final class CatalogRestripeContract {
   /// @param max the number of segments to scan, 1 to 10,000
   /// @param candidates the origins of the pool
   /// @param rewriteUntagged whether a segment also qualifies because it has no block tags
+  /// @param paused if true, the segments are only counted, and their waiting restripes are dequeued
   public record EnqueueRestripes(
-      @Nullable String after, int max, List<CandidateOrigin> candidates, boolean rewriteUntagged) {
+      @Nullable String after,
+      int max,
+      List<CandidateOrigin> candidates,
+      boolean rewriteUntagged,
+      @Nullable Boolean paused) {
     public EnqueueRestripes(@Nullable String after, int max, List<CandidateOrigin> candidates) {
-      this(after, max, candidates, false);
+      this(after, max, candidates, false, null);
     }
 
     public EnqueueRestripes {

@@ -32,6 +32,11 @@ public enum HealCause implements LabeledEnum {
     return name().toLowerCase(Locale.ROOT);
   }
 
+  /// Returns the id under which all automatic heals of this cause are listed as one task.
+  public String taskId() {
+    return "auto/" + publicName();
+  }
+
   public boolean isDamage() {
     return this == SCAN || this == READ || this == WRITE || this == REPLACE;
   }

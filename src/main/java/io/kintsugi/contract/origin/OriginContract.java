@@ -407,15 +407,18 @@ public final class OriginContract {
   ///   durable; null if the layout decides
   /// @param withStalled the choice if stalled origins may be used too; null unless some were
   ///   skipped and too few others remain
+  /// @param fullOrigins the origins skipped for lack of space; null if there are none
   public record Placement(
       List<OriginRef> origins,
       int poolSize,
       @Nullable Integer fullDomains,
       @Nullable Integer requiredAcks,
-      @Nullable List<OriginRef> withStalled) {
+      @Nullable List<OriginRef> withStalled,
+      @Nullable List<String> fullOrigins) {
     public Placement {
       origins = List.copyOf(origins);
       withStalled = withStalled == null ? null : List.copyOf(withStalled);
+      fullOrigins = fullOrigins == null ? null : List.copyOf(fullOrigins);
     }
 
     public Placement(
@@ -423,7 +426,7 @@ public final class OriginContract {
         int poolSize,
         @Nullable Integer fullDomains,
         @Nullable Integer requiredAcks) {
-      this(origins, poolSize, fullDomains, requiredAcks, null);
+      this(origins, poolSize, fullDomains, requiredAcks, null, null);
     }
   }
 

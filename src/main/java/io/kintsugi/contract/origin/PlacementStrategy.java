@@ -4,6 +4,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 
 /// Determines the order in which eligible origins receive shards.
 public enum PlacementStrategy implements LabeledEnum {
+  /// Rotates, but uses origins with more free space more often.
   ROUND_ROBIN("RoundRobin"),
   /// Prefers the highest size threshold that the shard reaches, then the nearest tier.
   SIZE_BASED("SizeBased"),

@@ -3,6 +3,7 @@ package io.kintsugi.heal.backfill;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.JobContract.JobReport;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.OutageContract.OriginOutage;
 import io.kintsugi.contract.OutageContract.OutageReport;
@@ -18,8 +19,11 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.TaskState;
+import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -86,6 +90,7 @@ public final class OutageMonitor {
   private final PeriodicJob sweeps;
 
   private final BackfillScheduler backfillScheduler;
+  private final LayoutFollower layoutFollower;
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
   private Map<String, Outage> storedOutages = Map.of();
@@ -102,6 +107,9 @@ public final class OutageMonitor {
 
   private Instant nextRestripeAt = Instant.MAX;
 
+  /// The segments that lacked their bucket's layout in the last sweep.
+  private long pendingRestripes;
+
   /// Whether the needed-origin count in `blockReason` matches the current set of out origins.
   private boolean neededCountValid;
 
@@ -113,7 +121,8 @@ public final class OutageMonitor {
       Set<String> outOrigins,
       Set<String> usable,
       long rebuildAfterMillis,
-      boolean rewriteUntagged) {}
+      boolean rewriteUntagged,
+      boolean restripesPaused) {}
 
   /// @param removed matches origins that were removed from the pool
   /// @param planning whether this node currently plans for the cluster
@@ -131,6 +140,7 @@ public final class OutageMonitor {
         new PeriodicJob(
                 env, TaskKind.BACKFILL, () -> queueRestripes().onSuccess(_ -> onTasksQueued.run()))
             .stalledAfter(STALL_LIMIT);
+    layoutFollower = new LayoutFollower(env, planning);
     backfillScheduler =
         new BackfillScheduler(
             env,
@@ -142,7 +152,21 @@ public final class OutageMonitor {
 
   /// Reports the sweeps for as long as this node plans.
   public void serveSweepState(MessageBus plannerBus) {
-    sweeps.monitor().serve(plannerBus);
+    sweeps.monitor().serve(plannerBus, () -> new JobReport(sweeps.summary(), pausedRestripes()));
+  }
+
+  /// Paused restripes are not in the heal queue, so only the sweep knows how many are left.
+  private List<TaskSummary> pausedRestripes() {
+    return isRestripePaused()
+        ? List.of(
+            TaskSummary.of(TaskKind.RESTRIPE, null, TaskState.PAUSED, null)
+                .withId(HealCause.RESTRIPE.taskId())
+                .withProgress(new TaskSummary.Progress(null, pendingRestripes, "segments", null)))
+        : List.of();
+  }
+
+  private boolean isRestripePaused() {
+    return policy != null && policy.pausesRestripes();
   }
 
   public void start() {
@@ -164,6 +188,7 @@ public final class OutageMonitor {
   public void close() {
     checks.stop();
     sweeps.stop();
+    layoutFollower.reset();
   }
 
   public void applyPolicy(HealPolicy changed) {
@@ -274,6 +299,7 @@ public final class OutageMonitor {
   private Future<Void> followPlanner() {
     if (!following) {
       following = true;
+      layoutFollower.reset();
       neededCountValid = false;
       observed = Map.of();
       blockReason.update(BackfillScheduler.RebuildCounts.NONE, List.of());
@@ -397,6 +423,7 @@ public final class OutageMonitor {
       publishedStates = reportable;
       publish();
     }
+    layoutFollower.observe(origins, !storedOutages.isEmpty());
     sweepIfDue(currentPolicy);
   }
 
@@ -416,12 +443,16 @@ public final class OutageMonitor {
             outOrigins,
             usable,
             currentPolicy.effectiveRebuildAfterMillis(),
-            currentPolicy.rewritesUntagged());
+            currentPolicy.rewritesUntagged(),
+            currentPolicy.pausesRestripes());
     var last = lastSweepInputs;
     neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
     var now = env.monotonicNow();
     boolean periodicDue = !now.isBefore(lastSweepAt.plus(MAX_SWEEP_INTERVAL));
-    boolean urgent = last == null || !last.outOrigins().equals(outOrigins);
+    boolean urgent =
+        last == null
+            || !last.outOrigins().equals(outOrigins)
+            || last.restripesPaused() != inputs.restripesPaused();
     boolean changed =
         !inputs.equals(last) && (urgent || !now.isBefore(lastSweepAt.plus(MIN_SWEEP_INTERVAL)));
     if (changed || periodicDue || isTrimDue(now, outOrigins)) {
@@ -461,12 +492,15 @@ public final class OutageMonitor {
   private Future<Void> queueRestripes() {
     nextRestripeAt = Instant.MAX;
     long startNanos = env.nanos();
+    boolean paused = isRestripePaused();
     return backfillScheduler
-        .queueRestripes(origins, this::isUsable, policy != null && policy.rewritesUntagged())
+        .queueRestripes(
+            origins, this::isUsable, policy != null && policy.rewritesUntagged(), paused)
+        .onSuccess(pending -> pendingRestripes = pending)
         .andThen(pending -> {
           boolean draining =
               origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING));
-          if (pending.failed() || pending.result() > 0 || draining) {
+          if (pending.failed() || (!paused && (pending.result() > 0 || draining))) {
             scheduleRestripes(
                 MIN_SWEEP_INTERVAL.plusNanos((env.nanos() - startNanos) * SWEEP_PAUSE_FACTOR));
           }

@@ -19,6 +19,7 @@ final class RestripeTask {
   private final RuntimeEnvironment env;
   private final HealThrottle throttle;
   private final BooleanSupplier aborted;
+  private final BooleanSupplier paused;
   private final HealTask task;
   private final SegmentShardSet shards;
   private final Set<Integer> verifiedIndexes = new HashSet<>();
@@ -29,7 +30,9 @@ final class RestripeTask {
       HealThrottle throttle,
       HealTask task,
       SegmentShardSet shards,
-      BooleanSupplier aborted) {
+      BooleanSupplier aborted,
+      BooleanSupplier paused) {
+    this.paused = paused;
     this.aborted = aborted;
     this.env = env;
     this.throttle = throttle;
@@ -42,6 +45,7 @@ final class RestripeTask {
   boolean isDue() {
     return task.cause() == HealCause.RESTRIPE
         && !unneeded
+        && !paused.getAsBoolean()
         && (task.strategy() != PlacementStrategy.REPLICATED || shards.isHealthy());
   }
 

@@ -104,7 +104,14 @@ public final class SegmentRepair {
     shards = new SegmentShardSet(env, throttle, outages, rebalancer, segment);
     trimmer = new ExcessReplicaRemover(outages, rebalancer, claim, shards, committer);
     mover = new ShardMover(outages, rebalancer, claim, shards, trimmer);
-    restripe = new RestripeTask(env, throttle, claim.task(), shards, this::isAborted);
+    restripe =
+        new RestripeTask(
+            env,
+            throttle,
+            claim.task(),
+            shards,
+            this::isAborted,
+            () -> this.policy.pausesRestripes());
     claimedNanos = env.nanos();
   }
 

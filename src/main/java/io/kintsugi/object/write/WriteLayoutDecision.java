@@ -28,7 +28,12 @@ public sealed interface WriteLayoutDecision {
     var withStalled = placement.withStalled();
     return withStalled != null && decide(target, onShortage, placement) instanceof Refuse
         ? new Placement(
-            withStalled, placement.poolSize(), placement.fullDomains(), placement.requiredAcks())
+            withStalled,
+            placement.poolSize(),
+            placement.fullDomains(),
+            placement.requiredAcks(),
+            null,
+            placement.fullOrigins())
         : placement;
   }
 
@@ -38,8 +43,19 @@ public sealed interface WriteLayoutDecision {
       case Write write -> write;
       case Refuse(String reason) ->
           throw KintsugiException.of(
-              failureCode(target, onShortage, placement), reason, FailureReason.TOO_FEW_ORIGINS);
+              failureCode(target, onShortage, placement),
+              reason + describeFull(placement),
+              FailureReason.TOO_FEW_ORIGINS);
     };
+  }
+
+  private static String describeFull(Placement placement) {
+    var full = placement.fullOrigins();
+    return full == null
+        ? ""
+        : (". No room on %s; space on other origins cannot make up for that. Delete data, or see"
+                + " 'kintsugi plan' for what another disk would give.")
+            .formatted(String.join(", ", full));
   }
 
   /// Returns `STORAGE_ERROR` if the write was refused only because origins are full, otherwise

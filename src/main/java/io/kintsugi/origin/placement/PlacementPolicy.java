@@ -65,6 +65,14 @@ public final class PlacementPolicy {
       chosen = List.copyOf(chosen);
       candidates = List.copyOf(candidates);
     }
+
+    List<String> fullOrigins() {
+      return candidates.stream()
+          .filter(candidate -> candidate.reason() == Reason.NO_ROOM)
+          .map(Candidate::originId)
+          .sorted()
+          .toList();
+    }
   }
 
   /// @param definitions by origin id; defaults apply to missing entries
@@ -117,6 +125,9 @@ public final class PlacementPolicy {
     var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
     var lastResorts = findLastResorts(ordered, request, strategy);
     ordered = moveToEnd(ordered, origin -> lastResorts.contains(origin.id()));
+    if (strategy == PlacementStrategy.ROUND_ROBIN) {
+      ordered = new SpaceWeighting(definitions, topology, request, lastResorts).reorder(ordered);
+    }
     if (topology.hasGroups()) {
       var spread =
           new GroupSpreader(topology, origins, request.groupLimit(), lastResorts)

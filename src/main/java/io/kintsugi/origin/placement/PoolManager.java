@@ -8,6 +8,8 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -67,6 +69,11 @@ public final class PoolManager {
     var bus = env.bus();
     bus.handle(OriginRegistryContract.GET_POOL, _ -> view());
     bus.handle(OriginRegistryContract.CHANGE_POOL, this::change);
+    bus.handle(
+        OriginCapacityContract.GET_POOL_SPACE,
+        _ ->
+            Future.succeededFuture(
+                new PoolSpace(registry.shardSpaces(), PoolConstraints.requiredAcks(config))));
     bus.handle(
         OriginRegistryContract.EXPLAIN_PLACEMENT,
         request -> Future.succeededFuture(explain(request)));
@@ -193,7 +200,8 @@ public final class PoolManager {
         states.size(),
         decision.fullDomains(),
         strategy == PlacementStrategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null,
-        withStalled);
+        withStalled,
+        decision.fullDomains() == 0 ? null : decision.fullOrigins());
   }
 
   private void publishSpaceExhausted() {

@@ -85,7 +85,10 @@ final class DrainBlockReason {
     int slots = PoolTopology.countSlots(request.candidates(), m);
     var fitting = new ErasureLayout(Math.clamp(slots - m, 1, layout.k()), m);
     var perNode = slots < domains ? ", at most %d per node or zone".formatted(m) : "";
-    var setLayout = "kintsugi buckets set %s --layout %s".formatted(bucket, fitting);
+    boolean confirm = m < layout.m() || obstacle.kind() == DrainObstacle.Kind.STRATEGY;
+    var setLayout =
+        "kintsugi buckets set %s --layout %s%s"
+            .formatted(bucket, fitting, confirm ? " --confirm-lower-protection" : "");
     var caveat = m < layout.m() ? ", which tolerates fewer losses" : "";
     return switch (obstacle.kind()) {
       case LAYOUT ->

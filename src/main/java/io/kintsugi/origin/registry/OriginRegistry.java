@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -127,6 +128,13 @@ public final class OriginRegistry {
   /// Excludes file origins, which take no part in placement, scans or garbage collection.
   public List<OriginState> shardStates() {
     return states(false);
+  }
+
+  public List<OriginSpace> shardSpaces() {
+    return entries.values().stream()
+        .filter(entry -> !entry.definition().holdsFiles())
+        .map(OriginRegistryEntry::space)
+        .toList();
   }
 
   public List<OriginState> fileStates() {

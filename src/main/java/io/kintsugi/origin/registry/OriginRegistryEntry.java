@@ -3,6 +3,8 @@ package io.kintsugi.origin.registry;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
+import io.kintsugi.contract.origin.OriginCapacityContract.Volume;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -284,6 +286,24 @@ final class OriginRegistryEntry {
         owner,
         zone,
         definition.remoteOverride());
+  }
+
+  OriginSpace space() {
+    var definition = effectiveDefinition();
+    var effective = effectiveState();
+    var reported = hostedHere ? hostState() : peerReport == null ? null : peerReport.state();
+    boolean onlyFull =
+        effective.flags().contains(OriginState.FULL)
+            && !effective.flags().contains(OriginState.READ_ONLY)
+            && effective.safeModeReason() == null
+            && definition.writeEnabled()
+            && !draining;
+    return new OriginSpace(
+        effective,
+        effective.online() && (effective.writable() || onlyFull),
+        definition.reserveBytes(),
+        usage.usedBytes(),
+        reported == null ? null : Volume.of(reported.withHost(owner, zone)));
   }
 
   private OriginState undeployedState(OriginDefinition definition) {

@@ -1,5 +1,8 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.LayoutAdvisor;
+import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -17,8 +20,11 @@ import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
 import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.RemoteWriteMode;
 import io.kintsugi.contract.model.RemoteWritePolicy;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -41,6 +47,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for bucket settings, quotas and the durability report.
@@ -80,8 +87,8 @@ public final class BucketResource {
     var name = httpRequest.bucket();
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var change = httpRequest.body(body -> readChange(name, body, ifMatch));
-    return env.bus()
-        .request(CatalogContract.UPDATE_BUCKET, change)
+    return resolveAutomaticLayout(change)
+        .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
         .compose(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -96,18 +103,46 @@ public final class BucketResource {
         });
   }
 
+  /// A bucket that returns to automatic gets its layout at once. It keeps its parity, unless the
+  /// caller accepts the layout of a new bucket.
+  private Future<UpdateBucket> resolveAutomaticLayout(UpdateBucket change) {
+    if (change.layoutMode() != LayoutMode.AUTO) {
+      return Future.succeededFuture(change);
+    }
+    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var list = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    return Future.all(space, list)
+        .map(_ -> {
+          var pool = new PoolCapacity(space.result());
+          var buckets = list.result().buckets();
+          return buckets.stream()
+              .filter(bucket -> bucket.name().equals(change.name()))
+              .findFirst()
+              .map(bucket ->
+                  change.withAutomaticLayout(
+                      Boolean.TRUE.equals(change.confirmLowerProtection())
+                          ? pool.defaultLayout()
+                          : new LayoutAdvisor(pool, buckets, false).findNext(bucket),
+                      bucket.version()))
+              .orElse(change);
+        });
+  }
+
   private static UpdateBucket readChange(
       String name, JsonFieldReader body, @Nullable Long ifMatch) {
+    boolean automatic = body.isKeyword("layout", "auto");
     return new UpdateBucket(
         name,
-        layout(body.object("layout")),
+        automatic ? null : layout(body.object("layout")),
         body.text("class"),
         body.choice("strategy", PlacementStrategy.class),
         body.text("on_shortage"),
         ifMatch,
         body.text("versioning"),
         readQuota(body.object("quota")),
-        readRemoteWrites(body.object("remote_writes")));
+        readRemoteWrites(body.object("remote_writes")),
+        automatic ? LayoutMode.AUTO : null,
+        body.flag("confirm_lower_protection"));
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {
@@ -174,10 +209,15 @@ public final class BucketResource {
             .request(CatalogHealContract.GET_UPLOAD_BACKLOG, new GetUploadBacklog())
             .map(total -> JsonObject.of("shards", total.shards(), "bytes", total.bytes()))
             .otherwiseEmpty();
-    return Future.all(report, origins, backlog)
+    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    return Future.all(report, origins, backlog, space.otherwiseEmpty(), settings.otherwiseEmpty())
         .map(_ -> {
           var durability = report.result();
           var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
+          if (space.succeeded() && settings.succeeded()) {
+            addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
+          }
           return RestResponse.data(
               new JsonObject()
                   .put("objects", durability.objects())
@@ -190,6 +230,23 @@ public final class BucketResource {
                       OriginTrustWarnings.forPool(durability.buckets(), origins.result().origins()))
                   .put("buckets", buckets));
         });
+  }
+
+  /// Adds the room that each bucket has, and a warning if the pool could protect it better.
+  private static void addOutlook(
+      List<JsonObject> reports, PoolCapacity pool, List<Bucket> buckets) {
+    var advisor = new LayoutAdvisor(pool, buckets, false);
+    var byName = buckets.stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
+    for (var report : reports) {
+      var bucket = byName.get(report.getString("bucket"));
+      if (bucket != null) {
+        double usableBytes = pool.free(BucketLayout.of(bucket)).usableBytes();
+        report.put("usable_bytes", CapacityResource.toBytes(usableBytes));
+        if (report.getString("warning") == null) {
+          report.put("warning", advisor.warn(bucket));
+        }
+      }
+    }
   }
 
   /// Lists the devices that span several failure domains, which placement treats as independent.
@@ -274,6 +331,7 @@ public final class BucketResource {
     return new JsonObject()
         .put("name", bucket.name())
         .put("layout", toJson(bucket.layout()))
+        .put("layout_mode", bucket.layoutMode() == null ? null : bucket.layoutMode().label())
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy().label())
         .put("on_shortage", bucket.onShortage())

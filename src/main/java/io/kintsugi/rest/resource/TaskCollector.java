@@ -140,8 +140,11 @@ final class TaskCollector {
     var obstacle =
         policies.heal().autoHealEnabled() ? stopReason(policies) : "auto_heal_enabled is false";
     var eta = Progress.estimate(queue.completedLastMinute(), queue.open(), "", 60).etaSeconds();
-    return healWork(kind, null, queue.running() > 0, obstacle, queue.reason())
-        .withId("auto/" + queue.cause().publicName())
+    var task =
+        kind == TaskKind.RESTRIPE && policies.heal().pausesRestripes()
+            ? TaskSummary.of(kind, null, TaskState.PAUSED, null)
+            : healWork(kind, null, queue.running() > 0, obstacle, queue.reason());
+    return task.withId(queue.cause().taskId())
         .withProgress(new Progress(null, queue.open(), "segments", eta));
   }
 

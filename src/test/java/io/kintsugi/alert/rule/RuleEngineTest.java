@@ -168,11 +168,11 @@ class RuleEngineTest {
   @Test
   void hysteresisKeepsAlertFiringJustBelowThreshold() {
     for (double used : List.of(0.80, 0.81, 0.79, 0.81, 0.785)) {
-      set("origin_used_ratio", DISK_1, used);
+      set("pool_used_ratio", Map.of("layout", "2+1"), used);
       run(30);
     }
-    assertThat(history).containsExactly("firing: Origin disk-1 is 81% full");
-    set("origin_used_ratio", DISK_1, 0.77);
+    assertThat(history).containsExactly("firing: The pool is 81% full for layout 2+1");
+    set("pool_used_ratio", Map.of("layout", "2+1"), 0.77);
     run(30);
     assertThat(active).isEmpty();
   }

@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
@@ -13,6 +14,15 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 class WriteLayoutDecisionTest {
+  @Test
+  void refusalNamesTheFullOrigins() {
+    var placement =
+        new Placement(List.of(new OriginRef("c", "0")), 3, 2, null, null, List.of("a", "b"));
+    assertThatThrownBy(
+            () -> WriteLayoutDecision.require(new ErasureLayout(2, 1), "degrade", placement))
+        .hasMessageContaining("No room on a, b");
+  }
+
   @Test
   void usesTargetLayoutWithEnoughOrigins() {
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "refuse", 8))

@@ -50,7 +50,7 @@ class ApiOperationTest {
           putBucket    | {"layout":{"k":1.5,"m":1}} | layout.k must be a whole number, not 1.5
           putBucket    | {"layout":{"k":"1","m":1}} | layout.k must be a whole number, not the text '1'
           putBucket    | {"layout":{"k":1,"m":null}} | layout.m is missing
-          putBucket    | {"layout":[]}              | layout must be an object, not a list
+          putBucket    | {"layout":[]}              | layout must be an object or text, not a list
           runGc        | {"a/b %+é":null}           | a/b %+é is unknown; allowed fields: confirm_orphans
           runGc        | {"":1}                     | body is unknown; allowed fields: confirm_orphans
           updatePool   | {"replication_factor":0}   | replication_factor must be at least 1, not 0

@@ -55,6 +55,7 @@ class BucketResourceTest extends RestFixture {
             "Suspended",
             bucket.quota(),
             bucket.usage(),
+            null,
             null));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");

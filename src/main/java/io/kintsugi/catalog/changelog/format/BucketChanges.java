@@ -15,6 +15,7 @@ public final class BucketChanges {
   /// @param quota null if there is none, as in every created bucket
   /// @param documents the initial documents of a created bucket, by kind
   /// @param remoteWrites like `remoteBacklogBytes`, null for the default
+  /// @param layoutMode `auto`, `fixed`, or null if unknown
   public record BucketSaved(
       String name,
       StoredLayout layout,
@@ -29,7 +30,8 @@ public final class BucketChanges {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
           Map<String, String> documents,
       @Nullable String remoteWrites,
-      @Nullable Long remoteBacklogBytes) {}
+      @Nullable Long remoteBacklogBytes,
+      @Nullable String layoutMode) {}
 
   public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
 

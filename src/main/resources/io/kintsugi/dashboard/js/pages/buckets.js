@@ -44,7 +44,7 @@ function BucketList() {
   const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
   const columns = [
     ['Bucket', ({ name, warning }) => html`${link(url`#/buckets?bucket=${name}`, name)}<${Detail}>${warning}<//>`],
-    ['Layout', (bucket) => layoutName(bucket.layout)],
+    ['Layout', (bucket) => html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Follows the pool'}<//>`],
     ['Class', (bucket) => format.words(bucket.class)],
     ['Objects', (bucket) => withLimit(format.count, bucket.usage.objects, bucket.quota?.max_objects), 'number'],
     ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number'],

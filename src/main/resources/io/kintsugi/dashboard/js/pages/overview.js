@@ -25,21 +25,19 @@ function Verdict({ durability, health }) {
     </section>`;
 }
 
-/**
- * Origins on the same device report the same space, so each device counts once. An origin that is
- * down still reports its last known space, which cannot be used.
- */
-function Capacity({ origins = [] }) {
-  const reporting = origins.filter((origin) => origin.total_bytes > 0 && origin.marker === 'ours' && origin.health !== 'unhealthy');
-  const devices = [...new Map(reporting.map((origin) => [`${origin.node}/${origin.device ?? origin.id}`, origin])).values()];
-  const total = devices.reduce((sum, device) => sum + device.total_bytes, 0);
-  const free = devices.reduce((sum, device) => sum + device.free_bytes, 0);
-  if (!total) return html`<${Stat} label="Free space" value=${format.MISSING} />`;
-  const used = 1 - free / total;
+/** Shows the room in the layout that holds the most data, and lists the other layouts. */
+function Capacity({ capacity }) {
+  const [main, ...others] = capacity?.layouts ?? [];
+  if (!main) return html`<${Stat} label="Usable space" value=${format.MISSING} />`;
+  const room = (layout) => (layout.usable_bytes == null ? 'No known limit' : format.bytes(layout.usable_bytes));
+  const limited = main.capacity_bytes != null;
+  const used = main.capacity_bytes ? Math.max(0, 1 - main.usable_bytes / main.capacity_bytes) : 1;
+  const wasteful = limited && main.limited_by.length > 0 && main.unusable_bytes > main.usable_bytes / 10;
   return html`
-    <${Stat} label="Free space" value=${format.bytes(free)}>
-      <${Progress} fraction=${used} label="Used space" tone=${used >= 0.95 ? 'danger' : used >= 0.8 ? 'warning' : 'accent'} />
-      <${Detail}>${Math.round(100 * used)}% of ${format.bytes(total)} used<//>
+    <${Stat} label="Usable space" value=${room(main)}>
+      ${limited && html`<${Progress} fraction=${used} label="Used space" tone=${used >= 0.95 ? 'danger' : used >= 0.8 ? 'warning' : 'accent'} />`}
+      <${Detail}>${limited && `${Math.round(100 * used)}% full `}as ${main.layout}${wasteful && `, limited by ${main.limited_by.join(', ')}`}<//>
+      <${Detail}>${others.map((layout) => `${room(layout)} as ${layout.layout}`).join(', ')}<//>
     <//>`;
 }
 
@@ -69,7 +67,7 @@ export const layoutName = ({ k, m }) => `${k}+${m}`;
 
 const BUCKET_COLUMNS = [
   ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
-  ['Layout', (row) => layoutName(row.layout)],
+  ['Layout', (row) => html`${layoutName(row.layout)}<${Detail}>${!row.unreachable_origins?.length && row.warning}<//>`],
   ['Objects', (row) => format.count(row.objects), 'number'],
   ['Size', (row) => format.bytes(row.bytes), 'number'],
   ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
@@ -158,6 +156,7 @@ export function OverviewPage() {
   const health = useResource('/api/v1/health', ['system', 'storage']);
   const originList = useResource('/api/v1/origins', ['storage']);
   const origins = originList.error ? undefined : originList.data?.origins;
+  const capacity = useResource('/api/v1/pool/capacity', ['storage']);
   const alerts = useResource(OPEN_ALERTS, ['alert']);
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
@@ -168,7 +167,7 @@ export function OverviewPage() {
       <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>
         <${Detail}>${durability.data && `${format.plural(durability.data.objects, 'object')} in ${format.plural(durability.data.buckets.length, 'bucket')}`}<//>
       <//>
-      <${Capacity} origins=${origins?.filter((origin) => origin.role !== 'files')} />
+      <${Capacity} capacity=${capacity.error ? undefined : capacity.data} />
       <${OriginSummary} origins=${origins} />
       <${HealProgress} />
     </div>

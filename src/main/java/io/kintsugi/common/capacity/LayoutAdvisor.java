@@ -1,0 +1,185 @@
+package io.kintsugi.common.capacity;
+
+import io.kintsugi.common.PoolTopology;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LayoutMode;
+import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.Pure;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Decides which layout the pool can give a bucket in place of its present one.
+///
+/// A layout qualifies if it has more parity, if the present one no longer fits the failure domains,
+/// or if it saves a fifth of the space. It never survives fewer losses of disks or nodes. While an
+/// origin is out of service only more parity counts, so an outage narrows no layout.
+///
+/// Not thread-safe, because it caches results.
+@Pure
+public final class LayoutAdvisor {
+  /// Smaller savings do not justify rewriting a bucket.
+  private static final int MIN_SAVING_PERCENT = 20;
+
+  /// Re-encoding must leave room for clients and repairs.
+  private static final double MAX_LOAD = 0.9;
+
+  private static final double MAX_SEGMENT_BYTES = 1 << 30;
+
+  private final PoolCapacity pool;
+  private final ErasureLayout poolDefault;
+  private final boolean complete;
+  private final double storedBytes;
+  private final Map<ErasureLayout, List<ErasureLayout>> candidatesByLayout = new HashMap<>();
+  private double load;
+
+  /// @param outage whether an origin is known to be missing, even if the pool does not list it
+  public LayoutAdvisor(PoolCapacity pool, List<Bucket> buckets, boolean outage) {
+    this.pool = pool;
+    poolDefault = pool.defaultLayout();
+    complete = !outage && pool.members().stream().allMatch(OriginSpace::inService);
+    storedBytes = buckets.stream().mapToDouble(LayoutAdvisor::storedBytes).sum();
+    load = buckets.stream().mapToDouble(this::presentLoad).sum();
+  }
+
+  /// Returns the best layout that survives more losses than the bucket's, whether or not there is
+  /// room for it, or null.
+  public @Nullable ErasureLayout findSafer(Bucket bucket) {
+    return candidates(bucket).stream()
+        .filter(layout -> isSafer(bucket.layout(), layout))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// Returns the best layout that qualifies and has room for the bucket's data, or null.
+  public @Nullable ErasureLayout findNext(Bucket bucket) {
+    var current = bucket.layout();
+    return candidates(bucket).stream()
+        .filter(layout -> isSafer(current, layout) || isWorthRewriting(bucket, layout))
+        .filter(layout -> hasRoom(bucket, layout))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// Counts the space that the bucket will need against the room for other buckets.
+  public void assume(Bucket bucket, ErasureLayout layout) {
+    load = loadWith(bucket, layout);
+  }
+
+  /// Tells the operator why the bucket is less protected than it could be, and what to do. Returns
+  /// null if it is not.
+  public @Nullable String warn(Bucket bucket) {
+    var best = findSafer(bucket);
+    if (best == null) {
+      return null;
+    }
+    var current = bucket.layout();
+    var next = findNext(bucket);
+    var reachable = next != null && isSafer(current, next) ? next : null;
+    var offered = reachable == null ? best : reachable;
+    var problem =
+        offered.m() > current.m()
+            ? "Bucket %s (%s) survives %s, but could survive %d as %s."
+                .formatted(bucket.name(), current, losses(current.m()), offered.m(), offered)
+            : "Bucket %s (%s) needs more disks or nodes than the pool has, and would fit as %s."
+                .formatted(bucket.name(), current, offered);
+    var command = "kintsugi buckets set " + bucket.name() + " --layout ";
+    if (reachable == null) {
+      return problem + " There is no room to re-encode it; see 'kintsugi plan'.";
+    }
+    return problem
+        + switch (bucket.layoutMode()) {
+          case AUTO ->
+              " It is re-encoded once the pool has settled; to start now, run '%sauto'."
+                  .formatted(command);
+          case FIXED ->
+              " Its layout is fixed; to let it follow the pool, run '%sauto'.".formatted(command);
+          case null ->
+              " Run '%sauto' to let it follow the pool, or '%s%s' to keep its layout."
+                  .formatted(command, command, current);
+        };
+  }
+
+  /// Returns whether the bucket could be safer although nobody is known to have chosen its layout.
+  public boolean needsAttention(Bucket bucket) {
+    return bucket.layoutMode() != LayoutMode.FIXED && findSafer(bucket) != null;
+  }
+
+  private static String losses(int count) {
+    return count == 0 ? "no loss" : count == 1 ? "1 loss" : count + " losses";
+  }
+
+  private List<ErasureLayout> candidates(Bucket bucket) {
+    return bucket.strategy() == PlacementStrategy.REPLICATED
+        ? List.of()
+        : candidatesByLayout.computeIfAbsent(bucket.layout(), this::candidates);
+  }
+
+  /// Returns the layouts that fit and protect at least as well, best first. The narrower ones serve
+  /// a pool whose old disks are full.
+  private List<ErasureLayout> candidates(ErasureLayout current) {
+    int maxParity = poolDefault.m();
+    if (!complete) {
+      maxParity = Math.min(maxParity, PoolTopology.defaultLayout(pool.countSlots(0)).m());
+    }
+    var candidates = new ArrayList<ErasureLayout>();
+    for (int m = Math.max(maxParity, current.m()); m >= current.m(); m--) {
+      for (int k = Math.min(poolDefault.k(), pool.countSlots(m) - m); k >= 1; k--) {
+        var layout = new ErasureLayout(k, m);
+        if (!pool.topology().lowersProtection(current, layout)) {
+          candidates.add(layout);
+        }
+      }
+    }
+    return candidates;
+  }
+
+  private boolean isSafer(ErasureLayout current, ErasureLayout layout) {
+    return layout.m() > current.m()
+        || (complete && pool.countSlots(current.m()) < current.shards());
+  }
+
+  private boolean isWorthRewriting(Bucket bucket, ErasureLayout layout) {
+    var current = bucket.layout();
+    int percent = PoolCapacity.dataBytes(bucket) == 0 ? 1 : MIN_SAVING_PERCENT;
+    return complete
+        && 100 * layout.shards() * current.k() <= (100 - percent) * current.shards() * layout.k();
+  }
+
+  /// The first segments need free space. Later ones can use what the rewritten ones have freed.
+  private boolean hasRoom(Bucket bucket, ErasureLayout layout) {
+    var target = PoolCapacity.storedLayout(bucket, layout);
+    double bytes = PoolCapacity.dataBytes(bucket);
+    double freeBytes = pool.free(target).fullWidthBytes();
+    if (bytes == 0) {
+      return freeBytes > 0;
+    }
+    double segmentBytes =
+        Math.min(MAX_SEGMENT_BYTES, bytes / Math.max(1, bucket.usage().objects()));
+    if (freeBytes < segmentBytes || loadWith(bucket, layout) > Math.max(MAX_LOAD, load)) {
+      return false;
+    }
+    return freeBytes >= bytes
+        || pool.freeAfterDeleting(storedBytes(bucket) / storedBytes, target).fullWidthBytes()
+            >= bytes;
+  }
+
+  private double loadWith(Bucket bucket, ErasureLayout layout) {
+    return load - presentLoad(bucket) + pool.load(bucket, layout, true);
+  }
+
+  /// A bucket that the origins cannot hold must not keep all others from being protected.
+  private double presentLoad(Bucket bucket) {
+    double share = pool.load(bucket, bucket.layout(), false);
+    return Double.isFinite(share) ? share : 0;
+  }
+
+  private static double storedBytes(Bucket bucket) {
+    var layout = PoolCapacity.storedLayout(bucket, bucket.layout()).layout();
+    return PoolCapacity.dataBytes(bucket) * layout.shards() / layout.k();
+  }
+}

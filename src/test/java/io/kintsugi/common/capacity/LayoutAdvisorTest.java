@@ -1,0 +1,108 @@
+package io.kintsugi.common.capacity;
+
+import static io.kintsugi.testing.TestPools.bucket;
+import static io.kintsugi.testing.TestPools.disk;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.LayoutMode;
+import io.kintsugi.testing.TestPools;
+import io.kintsugi.testing.TopologyFixture;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Tests which layout a bucket gets when the pool changes.
+class LayoutAdvisorTest {
+  private static String next(PoolCapacity pool, String layout, long size) {
+    var bucket = bucket("b", layout, LayoutMode.AUTO, size);
+    return Objects.toString(advisor(pool, bucket).findNext(bucket), "keep");
+  }
+
+  private static LayoutAdvisor advisor(PoolCapacity pool, Bucket... buckets) {
+    return new LayoutAdvisor(pool, List.of(buckets), false);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // More parity.
+    "3, -, 1+0, 2+1",
+    "4, -, 2+1, 2+2",
+    // Less space, but only if it is worth it.
+    "3, -, 1+1, 2+1",
+    "5, -, 2+2, keep",
+    "8, -, 4+2, keep",
+    "8, -, 2+2, 6+2",
+    // A smaller pool keeps the parity.
+    "7, -, 6+2, 4+2",
+    "3, -, 2+2, 1+2",
+    "2, -, 2+2, keep",
+    "4 4 4 4, -, 6+3, keep",
+    // A cluster forms.
+    "4 4, -, 2+2, 3+3",
+    "4 4 4, -, 6+2, 6+3",
+    // 6+2 and 4+2 would survive one node instead of two.
+    "2 2 2 2, -, 2+2, keep",
+    // An outage changes nothing, but does not prevent more parity.
+    "8, a8, 6+2, keep",
+    "4 4 4 4, d, 6+2, keep",
+    "4 4, b, 3+3, keep",
+    "4, a4, 2+1, keep",
+    "4, a4, 1+0, 2+1"
+  })
+  void followsThePool(String disksPerNode, String down, String layout, String expected) {
+    var origins =
+        TopologyFixture.nodes(
+            Arrays.stream(disksPerNode.split(" ")).mapToInt(Integer::parseInt).toArray());
+    assertThat(next(TestPools.of(TopologyFixture.down(origins, down)), layout, 10))
+        .isEqualTo(expected);
+  }
+
+  @Test
+  void originMissingFromTheConfigurationNarrowsNothing() {
+    var bucket = bucket("b", "2+1", LayoutMode.AUTO, 10);
+    var advisor = new LayoutAdvisor(TestPools.ofSizes(100, 100), List.of(bucket), true);
+    assertThat(advisor.findNext(bucket)).isNull();
+  }
+
+  @Test
+  void dataOfAFullDiskIsMirroredOnTheNewOnes() {
+    var pool = TestPools.of(disk("a", 100, 100), disk("b", 200, 0), disk("c", 200, 0));
+    assertThat(next(pool, "1+0", 100)).isEqualTo("1+1");
+  }
+
+  @Test
+  void bucketWithoutRoomKeepsItsLayoutAndIsReported() {
+    var pool = TestPools.of(disk("a", 1000, 500), disk("b", 100, 0));
+    var bucket = bucket("b", "1+0", LayoutMode.AUTO, 500);
+    var advisor = advisor(pool, bucket);
+    assertThat(advisor.findNext(bucket)).isNull();
+    assertThat(advisor.needsAttention(bucket)).isTrue();
+    assertThat(advisor.warn(bucket)).contains("could survive 1 as 1+1", "no room");
+  }
+
+  @Test
+  void bucketsDoNotCountOnTheSameRoom() {
+    var first = bucket("first", "1+0", LayoutMode.AUTO, 48);
+    var second = bucket("second", "1+0", LayoutMode.AUTO, 48);
+    var advisor = advisor(TestPools.of(disk("a", 100, 48), disk("b", 100, 48)), first, second);
+    assertThat(advisor.findNext(second)).hasToString("1+1");
+    advisor.assume(first, TestPools.layout("1+1"));
+    assertThat(advisor.findNext(second)).isNull();
+  }
+
+  @Test
+  void chosenAndUnknownLayoutsAreWarnedAbout() {
+    var fixed = bucket("fixed", "1+0", LayoutMode.FIXED, 1);
+    var old = bucket("old", "1+0", null, 1);
+    var advisor = advisor(TestPools.ofSizes(100, 100, 100), fixed, old);
+    assertThat(advisor.warn(fixed)).contains("buckets set fixed --layout auto");
+    assertThat(advisor.needsAttention(fixed)).isFalse();
+    assertThat(advisor.warn(old)).contains("--layout auto", "--layout 1+0");
+    assertThat(advisor.needsAttention(old)).isTrue();
+    assertThat(advisor.warn(bucket("safe", "1+1", null, 1))).isNull();
+  }
+}
