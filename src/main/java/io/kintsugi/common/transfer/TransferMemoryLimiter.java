@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.TraceContext;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.vertx.core.Future;
@@ -132,7 +133,7 @@ public final class TransferMemoryLimiter {
           case WRITE -> writeQueue;
           case CLIENT_WRITE -> clientWriteQueue;
         };
-    var waiter = new Waiter(use, costBytes, Promise.promise());
+    var waiter = new Waiter(use, costBytes, TraceContext.newPromise());
     Consumer<KintsugiException> withdraw =
         reason -> {
           if (queue.remove(caller, waiter)) {

@@ -1,5 +1,6 @@
 package io.kintsugi.core.diagnostics;
 
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxBootstrap;
@@ -35,6 +36,12 @@ public final class TraceContext {
         && context.isDuplicate()) {
       context.putLocal(LOCAL, AccessMode.CONCURRENT, traceId);
     }
+  }
+
+  /// Returns a promise whose listeners run under the current trace id, whoever completes it.
+  public static <T> Promise<T> newPromise() {
+    var context = ContextInternal.current();
+    return context == null ? Promise.promise() : context.promise();
   }
 
   /// Returns a random id of 16 hex digits.

@@ -7,8 +7,12 @@ import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.diagnostics.TraceContext;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.internal.ContextInternal;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -106,6 +110,32 @@ class TransferMemoryLimiterTest {
     assertThat(large.tryAcquire(Use.READ_AHEAD, 8 * MIB)).isNotNull();
     assertThat(revoked).containsExactly("slow 0");
     assertThat(large.usedBytes()).isEqualTo(129 * MIB);
+  }
+
+  @Test
+  void waiterContinuesUnderItsOwnTrace() {
+    var vertx = Vertx.vertx();
+    try {
+      var context = (ContextInternal) vertx.getOrCreateContext();
+      var held = acquire(Use.BRIEF, 60).result();
+      Promise<String> trace = Promise.promise();
+      context
+          .duplicate()
+          .runOnContext(_ -> {
+            TraceContext.set("waiter");
+            acquire(Use.BRIEF, 30).map(_ -> "" + TraceContext.current()).onComplete(trace);
+          });
+      context
+          .duplicate()
+          .runOnContext(_ -> {
+            TraceContext.set("holder");
+            held.release();
+          });
+
+      assertThat(trace.future().await()).isEqualTo("waiter");
+    } finally {
+      vertx.close().await();
+    }
   }
 
   @Test
