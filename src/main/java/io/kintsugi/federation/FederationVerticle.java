@@ -67,6 +67,9 @@ public final class FederationVerticle extends VerticleBase {
   /// The block checksums of downloads get a sixteenth of the budget.
   private static final int CHECKSUM_DIVISOR = 16;
 
+  /// The budget is small, and slow uploads must leave enough of it for many downloads at once.
+  private static final int CLIENT_WRITE_PERCENT = 40;
+
   private @Nullable SingletonRunner writer;
 
   @Override
@@ -89,7 +92,11 @@ public final class FederationVerticle extends VerticleBase {
         config().getLong("streamBudgetBytes", MemoryBudgets.PROCESS.treeTransferBytes());
     long checksumBytes = budgetBytes / CHECKSUM_DIVISOR;
     var limiter =
-        new TransferMemoryLimiter(env, budgetBytes - checksumBytes, ProcessMeters.registry(vertx));
+        new TransferMemoryLimiter(
+            env,
+            budgetBytes - checksumBytes,
+            budgetBytes * CLIENT_WRITE_PERCENT / 100,
+            ProcessMeters.registry(vertx));
     var checksumLoader = new BlockChecksumLoader(env, replicaVerifier, checksumBytes);
     var reader =
         new TreeFileReader(

@@ -103,7 +103,8 @@ public final class DownloadSender {
         limiter.acquire(
             Use.BRIEF,
             source.memoryBytes(Math.max(briefRunBytes, minBytes)),
-            caller,
+            // A new download can wait only briefly, so it does not queue behind those that resume.
+            sink == null ? caller : "resumed " + caller,
             sink == null ? MAX_FIRST_WAIT : MAX_LATER_WAIT);
     cancelWait = acquisition.cancel();
     acquisition

@@ -59,6 +59,7 @@ public final class TransferMemoryLimiter {
   private final RuntimeEnvironment env;
   private final long budgetBytes;
   private final long briefReserveBytes;
+  private final long clientWriteBytes;
   private final Counter waits;
   private final Counter revocations;
   private final Map<Use, Long> usedBytes = new EnumMap<>(Use.class);
@@ -75,6 +76,14 @@ public final class TransferMemoryLimiter {
   private boolean retryScheduled;
 
   public TransferMemoryLimiter(RuntimeEnvironment env, long budgetBytes, MeterRegistry meters) {
+    this(env, budgetBytes, budgetBytes - 2 * (budgetBytes / BRIEF_RESERVE_DIVISOR), meters);
+  }
+
+  /// @param clientWriteBytes how much large uploads that a client can stall may hold; at most three
+  ///   quarters of the budget
+  public TransferMemoryLimiter(
+      RuntimeEnvironment env, long budgetBytes, long clientWriteBytes, MeterRegistry meters) {
+    this.clientWriteBytes = clientWriteBytes;
     waits =
         Counter.builder("kintsugi.transfer.memory.waits")
             .description("Times that a transfer had to wait for memory")
@@ -199,7 +208,7 @@ public final class TransferMemoryLimiter {
 
   /// Small uploads may go a little further, so that large ones do not force them to be staged.
   private long clientShareBytes(long costBytes) {
-    return writeShareBytes() - (isSmall(costBytes) ? briefReserveBytes / 2 : briefReserveBytes);
+    return clientWriteBytes + (isSmall(costBytes) ? briefReserveBytes / 2 : 0);
   }
 
   /// A write that is larger than all it can ever get is charged that much, and so runs alone.

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 /// A request with an `epoch` changes nothing and fails with CONFLICT (`what=lease`) unless the
 /// catalog confirms that it is the current epoch of the tree writer lease.
 public final class OriginFileWriteContract {
+  /// The flow-control window of the stream into a staged file.
+  public static final int WINDOW_BYTES = 1 << 20;
+
   /// Stages a file and creates missing directories below the required one. Fails with CONFLICT if a
   /// parent is not a directory (`what=folder-is-file`) or the path is one (`what=file-is-folder`),
   /// and with STORAGE_ERROR if the file does not fit beside those already staged.

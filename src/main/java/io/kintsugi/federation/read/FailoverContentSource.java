@@ -102,7 +102,8 @@ final class FailoverContentSource implements ContentSource {
   /// The origin may exceed the window by one block, and the caller holds another.
   @Override
   public long memoryBytes(long lengthBytes) {
-    return Math.min(sizeBytes, Math.min(lengthBytes, MAX_WINDOW_BYTES + blockBytes) + blockBytes);
+    long wholeBlocksBytes = Math.ceilDiv(lengthBytes, blockBytes) * blockBytes;
+    return Math.min(sizeBytes, Math.min(wholeBlocksBytes, MAX_WINDOW_BYTES + 2L * blockBytes));
   }
 
   @Override

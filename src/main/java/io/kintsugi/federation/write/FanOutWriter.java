@@ -5,6 +5,7 @@ import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
+import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -83,7 +84,8 @@ final class FanOutWriter implements UploadTarget {
   /// Estimates the peak memory use: the windows of the body and of the origins, which share their
   /// buffers.
   static long memoryBytes(long sizeBytes, int replicas) {
-    return Math.min(sizeBytes, 2L * StreamTransport.OBJECT_WINDOW_BYTES)
+    return Math.min(
+            sizeBytes, StreamTransport.OBJECT_WINDOW_BYTES + OriginFileWriteContract.WINDOW_BYTES)
         + replicas * REPLICA_OVERHEAD_BYTES;
   }
 

@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.StagingHandle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -96,7 +95,7 @@ public final class FileWriteHandler {
         .map(file -> {
           var env = origin.env();
           var id = HexFormat.of().toHexDigits(env.random().nextLong());
-          var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+          var source = env.streams().listen(OriginFileWriteContract.WINDOW_BYTES);
           var staged = new StagedFile(origin, request, file, source);
           stagedFiles.put(id, staged);
           staged.closed().onComplete(_ -> stagedFiles.remove(id));
