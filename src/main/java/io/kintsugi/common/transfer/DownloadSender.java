@@ -140,6 +140,7 @@ public final class DownloadSender {
 
   private void onRead(ContentReader current, List<Buffer> buffers) {
     if (closed) {
+      buffers.forEach(BufferLease::release);
       return;
     }
     for (var buffer : buffers) {

@@ -11,8 +11,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 /// returns to its pool when the owner has closed the lease and every buffer is released.
 ///
 /// A buffer has one holder, and writing it to a stream transfers it to the receiver. Releasing is
-/// optional, because unreleased memory is garbage collected; when in doubt, do not release. Streams
-/// never release buffers. Call [#detach] before writing one buffer to several streams.
+/// optional, because unreleased memory is garbage collected; when in doubt, do not release. A
+/// stream releases only what it has sent but cannot deliver. Call [#detach] before writing one
+/// buffer to several streams.
 public final class BufferLease implements AutoCloseable {
   private final Runnable onReleased;
   private final AtomicInteger referenceCount = new AtomicInteger(1);

@@ -190,6 +190,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
 
   @Override
   void onFailed(KintsugiException cause) {
+    buffered.forEach(BufferLease::release);
     buffered.clear();
     bufferedBytes = 0;
     closed.complete();

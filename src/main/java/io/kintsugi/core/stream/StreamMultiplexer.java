@@ -182,6 +182,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
   /// Fails the sender of an unexpected frame. Terminal frames get no reply, or two multiplexers
   /// would reject each other forever.
   void reject(StreamFrame frame, KintsugiException reason) {
+    BufferLease.release(frame.data());
     if (!frame.kind().isTerminal()) {
       var from = new StreamFrame.Address(address, frame.streamId());
       var response =

@@ -207,9 +207,6 @@ final class ShardBlockStream {
       return;
     }
     failure = cause;
-    // Returns the blocks in the stream's window to their pool, without asking for more.
-    source.setWindow(0);
-    source.handler(BufferLease::release).resume();
     source.cancel(cause);
     var waiting = new TreeMap<>(pendingReads);
     pendingReads.clear();

@@ -8,6 +8,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -99,7 +100,9 @@ final class StripeReader {
 
   Future<List<Buffer>> read() {
     selectAndRead();
-    return done.future().onComplete(_ -> cancelHedgeTimer());
+    return done.future()
+        .onFailure(_ -> arrived.values().forEach(BufferLease::release))
+        .onComplete(_ -> cancelHedgeTimer());
   }
 
   private void selectAndRead() {

@@ -5,6 +5,7 @@ import static io.kintsugi.core.StreamTestVerticle.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.StreamCollector;
 import io.kintsugi.core.StreamTestVerticle;
 import io.kintsugi.core.diagnostics.TraceContext;
@@ -12,6 +13,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.DeliveryOptions;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -85,6 +87,22 @@ class ByteStreamFailureTest {
     right.undeploy();
     assertThat(awaitFailure(sink.done()).code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(awaitFailure(stuck).code()).isEqualTo(FailureCode.UNAVAILABLE);
+  }
+
+  @Test
+  void cancelledStreamReleasesBuffersThatAreWaitingOrOnTheirWay() {
+    var left = StreamTestVerticle.deploy(vertx);
+    var source = left.call(() -> left.multiplexer().listen(WINDOW));
+    var sink = left.call(() -> left.multiplexer().connect(source.ticket()));
+    Promise<Void> released = Promise.promise();
+    try (var lease = new BufferLease(released::complete)) {
+      left.run(() -> sink.write(lease.share(ByteBuffer.allocate(1))));
+      left.run(() -> {
+        sink.write(lease.share(ByteBuffer.allocate(1)));
+        source.cancel(KintsugiException.of(FailureCode.CANCELLED, "Not needed"));
+      });
+    }
+    awaitResult(released.future());
   }
 
   @Test
