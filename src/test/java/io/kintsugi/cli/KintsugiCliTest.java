@@ -282,9 +282,14 @@ class KintsugiCliTest {
 
   @Test
   void durabilityPrintsWarnings() throws Exception {
-    var durability = "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"Cannot reach disk-7\"}]}";
+    var durability =
+        """
+        {"buckets": [
+          {"bucket": "photos", "warning": "Cannot reach disk-7", "unreachable_origins": ["disk-7"]},
+          {"bucket": "old", "warning": "Bucket old has no parity", "unreachable_origins": []}]}
+        """;
     assertThat(runWithData(durability, "durability").out())
-        .contains("UNKNOWN in photos: Cannot reach disk-7");
+        .contains("UNKNOWN in photos: Cannot reach disk-7", "WARNING: Bucket old has no parity");
   }
 
   @Test
