@@ -89,7 +89,11 @@ class AccessControlIT {
 
   /// The operations other than GET that change nothing, and so may have a read permission.
   private static final Set<String> READ_ONLY_POSTS =
-      Set.of("POST /compute", "POST /api/v1/session", "POST /api/v1/monitoring/rules/dry-run");
+      Set.of(
+          "POST /compute",
+          "POST /api/v1/session",
+          "POST /api/v1/monitoring/rules/dry-run",
+          "POST /api/v1/pool/plan");
 
   private record S3Call(String operation, GrantLevel level, BiConsumer<S3Client, String> call) {}
 
