@@ -315,11 +315,14 @@ class StoredDataCompatibilityIT {
     return DriverManager.getConnection(database.jdbcUrl(), database.user(), database.password());
   }
 
+  /// Leaves out nulls, because a replay stores null for the members that a document did not have
+  /// yet.
   private static List<String> selectAll(PgConnectionConfig database, String table)
       throws SQLException {
     return select(
         database,
-        "SELECT to_jsonb(r) - '%s'::text[] FROM %s r".formatted(UNJOURNALED_COLUMNS, table));
+        "SELECT jsonb_strip_nulls(to_jsonb(r) - '%s'::text[]) FROM %s r"
+            .formatted(UNJOURNALED_COLUMNS, table));
   }
 
   private static List<String> select(PgConnectionConfig database, String query)
