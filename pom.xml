@@ -68,6 +68,7 @@
     <dependency><groupId>io.netty</groupId><artifactId>netty-tcnative-boringssl-static</artifactId><scope>runtime</scope></dependency>
     <!-- Reads PEM keys and generates certificates. -->
     <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId></dependency>
+    <dependency><groupId>io.vertx</groupId><artifactId>vertx-auth-oauth2</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-circuit-breaker</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-mail-client</artifactId></dependency>
     <dependency><groupId>io.vertx</groupId><artifactId>vertx-sql-client-templates</artifactId></dependency>

@@ -152,9 +152,8 @@ class ByteStreamTest {
     assertNoOpenStreams();
   }
 
-  /// Another stream may carry the same buffer.
   @Test
-  void failedStreamDoesNotReleaseLeasedBuffers() {
+  void failedStreamReleasesBuffersThatItCannotDeliver() {
     var sink = offer();
     var source = accept(sink);
     var leased = BlockBufferPool.lease(new byte[BlockBufferPool.BLOCK_BYTES], 0, 1);
@@ -164,7 +163,7 @@ class ByteStreamTest {
     right.run(() -> source.exceptionHandler(failed::complete));
     awaitResult(failed.future());
 
-    assertThat(BufferLease.detach(leased)).as("buffer is still leased").isTrue();
+    assertThat(BufferLease.detach(leased)).as("buffer is still leased").isFalse();
   }
 
   @Test
