@@ -1,5 +1,7 @@
 package io.kintsugi.cluster;
 
+import io.kintsugi.core.VertxEnvironment;
+import io.vertx.core.json.JsonObject;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.config.ClusterCertificates;
@@ -56,7 +58,6 @@ import org.slf4j.LoggerFactory;
 /// 4. [#register] runs once the catalog is deployed, and opens the bus to the other nodes.
 public final class NodeMembership {
   private static final Logger LOG = LoggerFactory.getLogger(NodeMembership.class);
-  private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(2_500);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   /// Closes the bus connections to a node that has hung, which frees their buffers.
@@ -328,29 +329,11 @@ public final class NodeMembership {
   }
 
   private void startRenewals(Vertx vertx, long generation, Runnable onReplaced) {
-    var bus = new VertxMessageBus(vertx);
-    long timer =
-        vertx.setPeriodic(
-            RENEWAL_INTERVAL.toMillis(),
-            id ->
-                renew(bus, generation, true)
-                    .onFailure(cause -> {
-                      var failure = KintsugiException.from(cause);
-                      if (failure.is(FailureCode.CONFLICT) && vertx.cancelTimer(id)) {
-                        LOG.error("Node lost its registration reason=\"{}\"", failure.text());
-                        onReplaced.run();
-                      }
-                    }));
-    deregistration =
-        () -> {
-          vertx.cancelTimer(timer);
-          renew(bus, generation, false).otherwiseEmpty().await();
-        };
-  }
-
-  private Future<?> renew(MessageBus bus, long generation, boolean running) {
-    return bus.request(
-        CatalogNodeContract.RENEW_NODE, new RenewNode(config.node(), generation, running));
+    var renewer = new NodeRenewer(config.node(), generation, ownsDatabase(), onReplaced);
+    var context = vertx.getOrCreateContext();
+    context.runOnContext(_ ->
+        renewer.start(VertxEnvironment.of(vertx, JsonObject.of("node", config.node()))));
+    deregistration = () -> renewer.stop(new VertxMessageBus(vertx)).await();
   }
 
   /// Tells the other nodes that all verticles are deployed.

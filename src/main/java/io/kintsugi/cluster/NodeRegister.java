@@ -22,12 +22,14 @@ final class NodeRegister implements AutoCloseable {
   private static final String LIST =
       """
       SELECT name, location, address, version, key_id, last_seen,
-             running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < %d AS live,
+             running AND abs(extract(epoch FROM clock_timestamp() - last_seen))
+                         < coalesce(x.expiry_seconds, %d) AS live,
              coalesce(x.level, CASE WHEN to_regclass('tls_identity') IS NULL THEN -1 ELSE 0 END) AS level,
              coalesce(x.issuers, ARRAY[ca_fingerprint]) AS issuers,
              coalesce(x.trusted_authorities, ARRAY[ca_fingerprint]) AS trusted, x.certificate_expires
         FROM node n, jsonb_to_record(to_jsonb(n)) AS x (
-             level integer, issuers text[], trusted_authorities text[], certificate_expires timestamptz)
+             level integer, issuers text[], trusted_authorities text[], certificate_expires timestamptz,
+             expiry_seconds integer)
        ORDER BY name
       """
           .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);

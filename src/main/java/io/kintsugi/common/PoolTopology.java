@@ -133,17 +133,16 @@ public final class PoolTopology {
     };
   }
 
-  /// Returns the layout of a new bucket on these origins.
+  /// Returns the layout of a new bucket on these origins. Its data shards fit on the local ones, if
+  /// there are any, so that reads need no remote origin.
   public static ErasureLayout defaultLayout(Collection<OriginState> origins) {
     var topology = of(origins);
-    long domains =
-        origins.stream()
-            .filter(origin -> !origin.flags().contains(OriginState.DRAINING))
-            .map(OriginState::domain)
-            .distinct()
-            .count();
-    var layout = defaultLayout((int) domains);
-    return topology.hasGroups() ? topology.fit(layout) : layout;
+    var members =
+        origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
+    var preferred = defaultLayout(countDomains(members));
+    var layout = topology.hasGroups() ? topology.fit(preferred) : preferred;
+    int local = countDomains(members.stream().filter(origin -> !origin.remote()).toList());
+    return local > 0 && local < layout.k() ? new ErasureLayout(local, layout.m()) : layout;
   }
 
   /// Returns whether data would survive fewer losses of disks, or of nodes or zones.
@@ -179,7 +178,11 @@ public final class PoolTopology {
 
   /// Returns the number of failure domains. Requires [#hasGroups].
   public int countDomains() {
-    return (int) members.stream().map(OriginState::domain).distinct().count();
+    return countDomains(members);
+  }
+
+  private static int countDomains(List<OriginState> origins) {
+    return (int) origins.stream().map(OriginState::domain).distinct().count();
   }
 
   /// Returns `preferred` if it survives the loss of a group, and otherwise the most space-efficient

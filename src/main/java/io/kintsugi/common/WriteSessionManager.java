@@ -1,5 +1,6 @@
 package io.kintsugi.common;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
@@ -24,6 +25,7 @@ public final class WriteSessionManager {
   private static final long RENEWAL_RETRY_MILLIS = 1_000;
 
   private final RuntimeEnvironment env;
+  private final IdlePacer pacer;
   private final String holder;
   private final Consumer<WriteSession> onLost;
   private @Nullable WriteSession current;
@@ -38,6 +40,7 @@ public final class WriteSessionManager {
   public WriteSessionManager(RuntimeEnvironment env, String holder, Consumer<WriteSession> onLost) {
     this.env = env;
     this.onLost = onLost;
+    pacer = new IdlePacer(env);
     this.holder = env.node() + "/" + holder;
   }
 
@@ -77,7 +80,8 @@ public final class WriteSessionManager {
   }
 
   private void scheduleRenewal(WriteSession session) {
-    env.after(Duration.ofMillis(session.leaseMillis() / 3), () -> renew(session));
+    var lease = Duration.ofMillis(session.leaseMillis());
+    pacer.after(lease.dividedBy(3), lease.dividedBy(2), () -> renew(session));
   }
 
   private void renew(WriteSession session) {

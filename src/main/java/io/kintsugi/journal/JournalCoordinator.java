@@ -98,6 +98,7 @@ final class JournalCoordinator {
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
   private final PeriodicJob maintenanceJob;
+  private final PeriodicJob writerCheckJob;
   private final FoundingPolicy founding;
   private final LocalWitness localWitness;
 
@@ -155,15 +156,13 @@ final class JournalCoordinator {
             env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
     maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
+    writerCheckJob =
+        new PeriodicJob(env, TaskKind.JOURNAL_WRITER_CHECK, this::checkConcurrentWriters);
   }
 
   void scheduleMaintenance(Duration interval) {
     maintenanceJob.every(interval).stalledAfter(MAINTENANCE_STALL_LIMIT).start();
-    new PeriodicJob(env, TaskKind.JOURNAL_WRITER_CHECK, this::checkConcurrentWriters)
-        .every(interval)
-        .catchingUp()
-        .stalledAfter(MAINTENANCE_STALL_LIMIT)
-        .start();
+    writerCheckJob.every(interval).catchingUp().stalledAfter(MAINTENANCE_STALL_LIMIT).start();
   }
 
   /// Completes when the catalog is in service or has been fenced.
@@ -661,6 +660,8 @@ final class JournalCoordinator {
               .onFailure(cause -> LOG.debug("Catalog consistency check failed", cause));
     }
     if (originsChanged) {
+      // A new origin's first listing is what later ones are compared with.
+      writerCheckJob.runNow();
       maintenanceJob.runNow();
     }
   }

@@ -23,6 +23,17 @@ class PoolTopologyTest {
     assertThat(topology.fit(PoolTopology.defaultLayout(nodes * disks))).hasToString(layout);
   }
 
+  @ParameterizedTest
+  @CsvSource({"2,1,2+1", "2,3,2+2", "1,2,1+1", "1,3,1+2", "3,5,3+2", "0,3,2+1"})
+  void defaultLayoutKeepsDataShardsOnLocalOrigins(int disks, int clouds, String layout) {
+    var pool = TopologyFixture.nodes(disks);
+    for (int i = 0; i < clouds; i++) {
+      pool.add(TopologyFixture.origin("cloud" + i, OriginKind.S3, HealthStatus.HEALTHY));
+    }
+
+    assertThat(PoolTopology.defaultLayout(pool)).hasToString(layout);
+  }
+
   @Test
   void singleNodeWithSharedOriginsHasNoGroups() {
     var pool = TopologyFixture.nodes(8);

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 class WriteSessionManagerTest {
   private boolean catalogAvailable;
   private final MessageBus bus =
-      proxy(MessageBus.class, (_, _, arguments) -> respond(arguments[0]));
+      proxy(
+          MessageBus.class,
+          (_, method, arguments) ->
+              method.getName().equals("subscribe") ? null : respond(arguments[0]));
   private final SimulatedTime time =
       new SimulatedTime(proxy(RuntimeEnvironment.class, (_, _, _) -> bus));
   private final List<WriteSession> lost = new ArrayList<>();

@@ -31,6 +31,12 @@ class IdleNodeIT {
                 data, "--verticles", file.toString(), "--log-levels", "member=debug");
         var store = new NodeS3Client(node.s3Url())) {
       awaitLog(node, 0, IDLE);
+      // Outlasts a normal registration, and the slower renewal that follows.
+      await()
+          .during(Duration.ofSeconds(45))
+          .atMost(Duration.ofSeconds(60))
+          .pollInterval(Duration.ofSeconds(1))
+          .until(() -> node.rest().text("/api/v1/nodes").contains("\"state\":\"up\""));
 
       int mark = node.outputLines().size();
       store.createBucket("idle");

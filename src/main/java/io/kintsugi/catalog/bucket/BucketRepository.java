@@ -82,7 +82,7 @@ public final class BucketRepository {
         .compose(given -> create(request, given.orElse(null), bucketClass));
   }
 
-  /// Returns empty if the origins are independent disks of a single node, or are unknown.
+  /// Returns empty if the origins are independent local origins of a single node, or are unknown.
   private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
     if (request.layout() != null) {
       return Future.succeededFuture(Optional.of(request.layout()));
@@ -90,6 +90,7 @@ public final class BucketRepository {
     return listOrigins()
         .map(origins ->
             PoolTopology.of(origins).hasGroups()
+                    || origins.stream().anyMatch(OriginState::remote)
                     || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
                 ? Optional.of(PoolTopology.defaultLayout(origins))
                 : Optional.empty());

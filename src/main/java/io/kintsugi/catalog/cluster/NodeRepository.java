@@ -19,12 +19,12 @@ import java.util.List;
 /// Maintains the register of nodes, which they enter at startup. Expiry uses PostgreSQL's clock.
 public final class NodeRepository {
   static final String IS_LIVE =
-      "(running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < %d)"
-          .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
+      "(running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < expiry_seconds)";
 
   /// Also raises the generation, which a restored database may have lowered.
   private static final String RENEW =
-      "UPDATE node SET last_seen = clock_timestamp(), generation = $2, running = $3"
+      "UPDATE node SET last_seen = clock_timestamp(), generation = $2, running = $3,"
+          + " expiry_seconds = $5"
           + " WHERE name = $1 AND generation <= $2 RETURNING "
           + Database.asyncCommitIf("$3 AND $4");
 
@@ -109,7 +109,12 @@ public final class NodeRepository {
   ///
   /// @param async whether the renewal of a running node may be lost in a crash of the database
   public Future<EmptyResponse> renew(RenewNode request, boolean async) {
-    return db.query(RENEW, request.name(), request.generation(), request.running(), async)
+    int expirySeconds =
+        Boolean.TRUE.equals(request.idle())
+            ? CatalogNodeContract.IDLE_NODE_EXPIRY_SECONDS
+            : CatalogNodeContract.NODE_EXPIRY_SECONDS;
+    return db.query(
+            RENEW, request.name(), request.generation(), request.running(), async, expirySeconds)
         .map(rows -> {
           if (rows.rowCount() == 0) {
             throw CatalogErrors.conflict(

@@ -17,6 +17,9 @@ import java.util.Set;
 /// longer delay has passed. Work that nobody announces is therefore late, but never forgotten. The
 /// node counts as active until [MemberContract#IDLE_CHANGED] says otherwise. Confined to the
 /// environment's context.
+///
+/// The long delays of all pacers end together, on multiples of [#IDLE_INTERVAL], so that the tasks
+/// share one wake-up of the processor and one flush of the database's log.
 public final class IdlePacer {
   /// The usual limit on the time between two polls of an idle node.
   public static final Duration IDLE_INTERVAL = Duration.ofSeconds(30);
@@ -80,16 +83,23 @@ public final class IdlePacer {
 
     PacedTimer(Duration delay, Duration idleDelay, Runnable task) {
       this.task = task;
-      scheduled = env.after(delay, () -> onDue(idleDelay.minus(delay)));
+      scheduled = env.after(delay, () -> onDue(idleDelay.minus(delay), idleDelay));
     }
 
-    private void onDue(Duration tolerance) {
-      if (idle && tolerance.isPositive()) {
+    private void onDue(Duration tolerance, Duration idleDelay) {
+      var wait = idleDelay.compareTo(IDLE_INTERVAL) < 0 ? tolerance : roundDown(tolerance);
+      if (idle && wait.isPositive()) {
         postponed.add(this);
-        runAfter(tolerance);
+        runAfter(wait);
       } else {
         task.run();
       }
+    }
+
+    /// Shortens the delay so that it ends on a multiple of the idle interval.
+    private Duration roundDown(Duration delay) {
+      long endMillis = Math.floorDiv(env.nanos(), 1_000_000) + delay.toMillis();
+      return delay.minusMillis(Math.floorMod(endMillis, IDLE_INTERVAL.toMillis()));
     }
 
     void runAfter(Duration delay) {

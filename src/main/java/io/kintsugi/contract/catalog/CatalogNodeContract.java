@@ -13,6 +13,9 @@ public final class CatalogNodeContract {
   /// A node that has not renewed its registration for this long is no longer live.
   public static final int NODE_EXPIRY_SECONDS = 10;
 
+  /// The same limit for an idle node that owns its database.
+  public static final int IDLE_NODE_EXPIRY_SECONDS = 120;
+
   public static final RpcMethod<RenewNode, EmptyResponse> RENEW_NODE =
       new RpcMethod<>("catalog.call.renew-node.v1", RenewNode.class, EmptyResponse.class, 2_000)
           .local();
@@ -32,7 +35,8 @@ public final class CatalogNodeContract {
   /// registered under its name.
   ///
   /// @param running false when the node is stopping
-  public record RenewNode(String name, long generation, boolean running) {}
+  /// @param idle true to stay live for [#IDLE_NODE_EXPIRY_SECONDS]
+  public record RenewNode(String name, long generation, boolean running, @Nullable Boolean idle) {}
 
   public record ListNodeRows() {}
 

@@ -70,7 +70,7 @@ public final class ConcurrentWriterDetector {
       return true;
     }
     var now = env.monotonicNow();
-    if (now.isBefore(nextChecks.getOrDefault(origin.id(), Instant.MIN))) {
+    if (!origin.online() || now.isBefore(nextChecks.getOrDefault(origin.id(), Instant.MIN))) {
       return false;
     }
     nextChecks.put(origin.id(), now.plus(BILLED_CHECK_INTERVAL));

@@ -1,5 +1,6 @@
 package io.kintsugi.common.job;
 
+import java.util.TreeSet;
 import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
@@ -31,6 +32,20 @@ class IdlePacerTest {
     node.setIdle(true);
     node.advance(ofHours(1));
     assertThat(runs).hasValue(30 + 120);
+  }
+
+  @Test
+  void idlePollsThatStartedApartRunTogether() {
+    var times = new TreeSet<Long>();
+    node.setIdle(true);
+    for (int period : new int[] {2, 7, 20}) {
+      node.client.create(() -> pacer.every(ofSeconds(period), () -> times.add(node.time.nanos())));
+      node.advance(ofSeconds(7));
+    }
+    node.advance(ofMinutes(2));
+    times.clear();
+    node.advance(ofMinutes(10));
+    assertThat(times).hasSize(20);
   }
 
   @Test
