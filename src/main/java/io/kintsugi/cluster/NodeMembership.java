@@ -1,7 +1,5 @@
 package io.kintsugi.cluster;
 
-import io.kintsugi.core.VertxEnvironment;
-import io.vertx.core.json.JsonObject;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.config.ClusterCertificates;
@@ -10,13 +8,9 @@ import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.StartupWait;
-import io.kintsugi.contract.catalog.CatalogNodeContract;
-import io.kintsugi.contract.catalog.CatalogNodeContract.RenewNode;
 import io.kintsugi.core.AcceptHookTransport;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.ClusterRouter;
-import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
@@ -30,6 +24,7 @@ import io.vertx.core.VertxOptions;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.EventBusOptions;
 import io.vertx.core.http.ClientAuth;
+import io.vertx.core.json.JsonObject;
 import io.vertx.core.net.OpenSSLEngineOptions;
 import io.vertx.core.net.PemTrustOptions;
 import java.io.IOException;
@@ -331,8 +326,8 @@ public final class NodeMembership {
   private void startRenewals(Vertx vertx, long generation, Runnable onReplaced) {
     var renewer = new NodeRenewer(config.node(), generation, ownsDatabase(), onReplaced);
     var context = vertx.getOrCreateContext();
-    context.runOnContext(_ ->
-        renewer.start(VertxEnvironment.of(vertx, JsonObject.of("node", config.node()))));
+    context.runOnContext(
+        _ -> renewer.start(VertxEnvironment.of(vertx, JsonObject.of("node", config.node()))));
     deregistration = () -> renewer.stop(new VertxMessageBus(vertx)).await();
   }
 

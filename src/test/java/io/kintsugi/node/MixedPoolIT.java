@@ -221,6 +221,30 @@ class MixedPoolIT {
 
   @Test
   @Tag("long")
+  void uploadsOutlastACrashAtEachStep() throws Exception {
+    setUploading(false);
+    put("small", 60, SMALL_BYTES);
+    put("large", 30, LARGE_BYTES);
+    node.killJvm();
+    assertThat(node.restartWithCrashPoint("pack.written:1")).isTrue();
+    setUploading(true);
+    assertThat(node.awaitExit(TIMEOUT)).isTrue();
+    for (var point : List.of("shard.written", "shard.durable", "move.committing", "heal.moved")) {
+      node.restartWithCrashPoint(point + ":1");
+      assertThat(node.awaitExit(TIMEOUT)).as("node reached %s", point).isTrue();
+    }
+
+    node.restart();
+    outages.awaitHealthy();
+    awaitUploaded();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
+    outages.takeOffline("small");
+    outages.takeOffline("large");
+    assertAllReadable();
+  }
+
+  @Test
+  @Tag("long")
   void restripesAndDrainsDoNotReadTheCloudAndNoSpareIsGivenUpUnasked() throws Exception {
     put("large", 2, LARGE_BYTES);
     awaitUploaded();

@@ -1,6 +1,5 @@
 package io.kintsugi.common.job;
 
-import java.util.TreeSet;
 import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
@@ -9,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.testing.IdleFixture;
 import io.vertx.core.Future;
+import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
