@@ -1,5 +1,5 @@
 tags:
-  - {name: access, description: "Users, bearer tokens, S3 keys and the audit log"}
+  - {name: access, description: "Users, groups, access policies, bearer tokens, S3 keys and the audit log"}
 
 paths:
   /api/v1/users:
@@ -28,6 +28,18 @@ paths:
   /api/v1/users/{name}:
     parameters:
       - {name: name, in: path, required: true, description: User name, schema: {type: string}}
+    patch:
+      operationId: changeUser
+      summary: Disable or enable a user, or change the policies and groups
+      description: The built-in user admin is refused with 409.
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/UserChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/User"}}
     delete:
       operationId: removeUser
       summary: Remove a user and revoke the user's tokens and S3 keys
@@ -107,6 +119,17 @@ paths:
   /api/v1/keys/{id}:
     parameters:
       - {name: id, in: path, required: true, description: Access key, schema: {type: string}}
+    patch:
+      operationId: changeS3Key
+      summary: Disable or enable an S3 key
+      tags: [access]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/S3KeyChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Key"}}
     delete:
       operationId: removeS3Key
       summary: Revoke an S3 key and its presigned URLs; all nodes reject them within two seconds
@@ -185,13 +208,26 @@ components:
       required: [name]
       additionalProperties: false
 
+    UserChange:
+      type: object
+      properties:
+        disabled: {type: boolean, description: Whether all credentials of the user are refused}
+        add_policies: {$ref: "#/components/schemas/Names"}
+        remove_policies: {$ref: "#/components/schemas/Names"}
+        add_groups: {$ref: "#/components/schemas/Names"}
+        remove_groups: {$ref: "#/components/schemas/Names"}
+      additionalProperties: false
+
     User:
       type: object
       properties:
         name: {type: string}
         permissions: {$ref: "#/components/schemas/Permissions"}
+        disabled: {type: boolean}
+        groups: {$ref: "#/components/schemas/Names"}
+        policies: {$ref: "#/components/schemas/Names"}
         created_at: {type: string, format: date-time}
-      required: [name, permissions, created_at]
+      required: [name, permissions, disabled, groups, policies, created_at]
       additionalProperties: false
 
     Users:
@@ -203,12 +239,13 @@ components:
 
     NewToken:
       type: object
-      description: A token with neither permissions nor grants gets all permissions of its user.
+      description: A token without permissions, grants and a policy gets all permissions of its user.
       properties:
         user: {type: string, description: The default is admin}
         description: {type: string}
         permissions: {$ref: "#/components/schemas/Permissions"}
         grants: {$ref: "#/components/schemas/Grants"}
+        policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
         expires_in: {type: string, description: "A duration or never; the default is 90d"}
       additionalProperties: false
 
@@ -217,6 +254,7 @@ components:
       properties:
         id: {type: string}
         token: {type: string, description: Present only when the token is created}
+        policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
         user: {type: string}
         description: {type: string}
         permissions: {$ref: "#/components/schemas/Permissions"}
@@ -236,12 +274,22 @@ components:
 
     NewS3Key:
       type: object
-      description: A key has only the access that its grants give, whoever its user is.
+      description: A key has only the access that its grants and its user's policies give.
       properties:
         user: {type: string, description: The default is admin}
         description: {type: string}
         grants: {$ref: "#/components/schemas/Grants"}
+        policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
+        access_key: {type: string, description: "3 to 128 letters, digits and . _ @ + ~ -; generated if absent"}
+        secret_key: {type: string, description: "8 to 128 characters; generated if absent"}
         expires_in: {type: string, description: "A duration or never, which is the default"}
+      additionalProperties: false
+
+    S3KeyChange:
+      type: object
+      properties:
+        disabled: {type: boolean}
+      required: [disabled]
       additionalProperties: false
 
     S3Key:
@@ -249,6 +297,8 @@ components:
       properties:
         access_key: {type: string}
         secret_key: {type: string, description: Present only when the key is created}
+        policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
+        disabled: {type: boolean}
         user: {type: string}
         description: {type: string}
         grants: {$ref: "#/components/schemas/Grants"}

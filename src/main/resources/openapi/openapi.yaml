@@ -3,7 +3,7 @@
 #
 # Extensions:
 #   x-permission  on an operation: the permission that it requires, or "public". "data:read" and
-#                 "data:write" require a grant for the tree {name} or for the block store.
+#                 "data:write" require a grant or an access policy for the tree {name} or for the block store.
 #   x-rate-limit  on an operation: "admin" (the default), "control" or "worker".
 #   x-data        on a response: the schema of "data" in the {success, data, timestamp} envelope.
 # Every operation gets the Error response as its default.
@@ -38,6 +38,7 @@ x-includes:
   - blocks.yaml
   - catalog.yaml
   - access.yaml
+  - identity.yaml
   - backup.yaml
   - dashboard.yaml
   - node.yaml

@@ -86,6 +86,7 @@ class ArchitectureTest {
       List.of(
           "ApiContract.loaded",
           "BlockBufferPool.IDLE",
+          "CallerRules.COMPILED",
           "CrashPoint.INJECTOR",
           "DataDirectoryLock.LOCKED_FILES",
           "FileSystemIdentity.LAST_SYMLINKS",

@@ -10,6 +10,7 @@ import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -77,6 +78,7 @@ public final class AccessVerticle extends VerticleBase {
     var bus = env.bus();
     var users = new UserRepository(db);
     var credentials = new CredentialRepository(db);
+    var identities = new IdentityRepository(db);
     var audit = new AuditRepository(db);
     var issuer = new CredentialIssuer(keys, env.clock());
     var journal = new JournaledWriter(bus);
@@ -87,8 +89,8 @@ public final class AccessVerticle extends VerticleBase {
     var index = new CredentialIndex(env, credentials);
     var resolver =
         new CredentialResolver(
-            credentials, index, issuer, fencedAccess, config().getString("adminToken"));
-    var handler = new AccessRequestHandler(bus, users, credentials, issuer, resolver);
+            credentials, identities, index, issuer, fencedAccess, config().getString("adminToken"));
+    var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, resolver);
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver);
     var failedLogins =
@@ -130,6 +132,7 @@ public final class AccessVerticle extends VerticleBase {
                       .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
+          handleIdentities(bus, journal, handler, identities, credentials);
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
@@ -161,6 +164,34 @@ public final class AccessVerticle extends VerticleBase {
               .start();
           return bus.registered();
         });
+  }
+
+  private static void handleIdentities(
+      MessageBus bus,
+      JournaledWriter journal,
+      AccessRequestHandler handler,
+      IdentityRepository identities,
+      CredentialRepository credentials) {
+    bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
+    bus.handle(IdentityContract.LIST_ACCESS_POLICIES, _ -> identities.listPolicies());
+    bus.handle(IdentityContract.LIST_GROUPS, _ -> identities.listGroups());
+    bus.handle(IdentityContract.REMOVE_ACCESS_POLICY, journal.journaled(identities::removePolicy));
+    bus.handle(IdentityContract.CHANGE_USER, journal.journaled(handler::changeUser));
+    bus.handle(
+        IdentityContract.PUT_ACCESS_POLICY,
+        journal.journaled(handler.announced(identities::putPolicy)));
+    bus.handle(
+        IdentityContract.CREATE_GROUP,
+        journal.journaled(handler.announced(identities::createGroup)));
+    bus.handle(
+        IdentityContract.CHANGE_GROUP,
+        journal.journaled(handler.announced(identities::changeGroup)));
+    bus.handle(
+        IdentityContract.REMOVE_GROUP,
+        journal.journaled(handler.announced(identities::removeGroup)));
+    bus.handle(
+        IdentityContract.SET_KEY_DISABLED,
+        journal.journaled(handler.announced(credentials::setDisabled)));
   }
 
   /// Gateways drop their cached credentials at each change, since a fence restricts them and a

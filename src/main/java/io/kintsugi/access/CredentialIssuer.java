@@ -1,9 +1,11 @@
 package io.kintsugi.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
@@ -43,18 +45,26 @@ final class CredentialIssuer {
     AccessValidator.requireValid(request, now);
     var expires = request.expires();
     boolean token = request.kind() == CredentialKind.TOKEN;
+    var chosen = requireNonNullElse(request.chosen(), new ChosenKey(null, null));
     var credential =
         new Credential(
-            token ? "token-" + randomText(LOWER_CASE, 12) : "KS" + randomText(UPPER_CASE, 18),
+            token
+                ? "token-" + randomText(LOWER_CASE, 12)
+                : requireNonNullElse(chosen.accessKey(), "KS" + randomText(UPPER_CASE, 18)),
             request.kind(),
             request.user(),
             request.description(),
             token ? tokenPermissions(request, userPermissions) : List.of(),
             request.grants(),
             now.truncatedTo(ChronoUnit.MILLIS),
-            expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS));
+            expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS),
+            request.policy(),
+            null);
     return new IssuedCredential(
-        credential, token ? newToken() : randomText(MIXED_CASE, SECRET_LENGTH));
+        credential,
+        token
+            ? newToken()
+            : requireNonNullElse(chosen.secretKey(), randomText(MIXED_CASE, SECRET_LENGTH)));
   }
 
   String newToken() {
@@ -95,8 +105,9 @@ final class CredentialIssuer {
         SecretCipher.unwrap(keys, purpose(stored.credential()), stored.protectedSecret()), UTF_8);
   }
 
+  /// A release that would ignore the policy of a key cannot decrypt its secret.
   private static String purpose(Credential credential) {
-    return "s3-key/" + credential.id();
+    return (credential.policy() == null ? "s3-key/" : "narrowed-s3-key/") + credential.id();
   }
 
   private String randomText(String alphabet, int length) {

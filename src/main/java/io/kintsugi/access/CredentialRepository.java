@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -33,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class CredentialRepository {
   private static final String INSERT =
       "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
-          + " created, expires) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9";
+          + " created, expires, policy, disabled) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11";
 
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
@@ -44,12 +45,12 @@ final class CredentialRepository {
     this.db = db;
   }
 
-  /// Returns false if the user does not exist.
+  /// Returns false if the user does not exist or the id is taken.
   Future<Boolean> insert(StoredCredential stored) {
     return db.query(
             "WITH owner AS (SELECT FROM app_user WHERE name = $3 FOR KEY SHARE) "
                 + INSERT
-                + " FROM owner",
+                + " FROM owner ON CONFLICT DO NOTHING",
             toParameters(stored))
         .map(rows -> rows.rowCount() == 1);
   }
@@ -85,7 +86,9 @@ final class CredentialRepository {
       UserRepository.toLabels(credential.permissions()),
       toJson(credential.grants()),
       credential.created().atOffset(ZoneOffset.UTC),
-      expires == null ? null : expires.atOffset(ZoneOffset.UTC)
+      expires == null ? null : expires.atOffset(ZoneOffset.UTC),
+      credential.policy(),
+      credential.disabled()
     };
   }
 
@@ -143,6 +146,16 @@ final class CredentialRepository {
         .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
   }
 
+  Future<Credential> setDisabled(SetKeyDisabled request) {
+    var kind = CredentialKind.S3_KEY;
+    return db.query(
+            "UPDATE credential SET disabled = $3 WHERE id = $1 AND kind = $2 RETURNING *",
+            requireId(kind, request.accessKey()),
+            kind.label(),
+            request.disabled())
+        .map(rows -> first(rows).orElseThrow(() -> notFound(kind)).credential());
+  }
+
   Future<Credential> remove(RemoveCredential request) {
     return db.query(
             """
@@ -196,7 +209,9 @@ final class CredentialRepository {
         UserRepository.readPermissions(row),
         grants,
         row.getOffsetDateTime("created").toInstant(),
-        expires == null ? null : expires.toInstant());
+        expires == null ? null : expires.toInstant(),
+        row.getString("policy"),
+        row.getBoolean("disabled"));
   }
 
   private static JsonObject toJson(Map<String, GrantLevel> grants) {

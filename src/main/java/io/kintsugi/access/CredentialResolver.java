@@ -1,6 +1,7 @@
 package io.kintsugi.access;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.AccessContract.S3Key;
@@ -10,6 +11,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -24,6 +26,7 @@ final class CredentialResolver {
   private static final long INITIAL_TOKEN_LOOKUP_SECONDS = 1;
 
   private final CredentialRepository repository;
+  private final IdentityRepository identities;
   private final CredentialIndex index;
   private final CredentialIssuer issuer;
   private final FencedAccess fencedAccess;
@@ -33,11 +36,13 @@ final class CredentialResolver {
 
   CredentialResolver(
       CredentialRepository repository,
+      IdentityRepository identities,
       CredentialIndex index,
       CredentialIssuer issuer,
       FencedAccess fencedAccess,
       @Nullable String configuredToken) {
     this.repository = repository;
+    this.identities = identities;
     this.index = index;
     this.issuer = issuer;
     this.fencedAccess = fencedAccess;
@@ -88,14 +93,28 @@ final class CredentialResolver {
       lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
     }
     return lookup
-        .map(found -> found.orElseThrow(CredentialResolver::unknown).credential().toPrincipal())
+        .compose(found -> toPrincipal(found.orElseThrow(CredentialResolver::unknown).credential()))
         .map(fencedAccess::restrictStoredToken);
   }
 
   Future<S3Key> findS3Key(FindS3Key request) {
     fencedAccess.requireS3KeysUsable();
     return findIndexed(request.accessKey(), id -> repository.find(CredentialKind.S3_KEY, id))
-        .map(found -> decrypt(found.orElseThrow(CredentialResolver::unknown)));
+        .map(found -> found.orElseThrow(CredentialResolver::unknown))
+        .compose(stored ->
+            toPrincipal(stored.credential()).map(caller -> new S3Key(caller, decrypt(stored))));
+  }
+
+  /// Adds the current policies of the user. A disabled credential or user counts as unknown.
+  private Future<Principal> toPrincipal(Credential credential) {
+    return identities
+        .rightsOf(credential.user(), List.of())
+        .map(rights -> {
+          if (credential.hasBeenDisabled() || !rights.maySignIn()) {
+            throw unknown();
+          }
+          return rights.applyTo(credential.toPrincipal());
+        });
   }
 
   private Future<Optional<StoredCredential>> findIndexed(
@@ -114,9 +133,9 @@ final class CredentialResolver {
                 : Future.succeededFuture(Optional.empty()));
   }
 
-  private S3Key decrypt(StoredCredential stored) {
+  private String decrypt(StoredCredential stored) {
     try {
-      return new S3Key(stored.credential().toPrincipal(), issuer.decryptS3Secret(stored));
+      return issuer.decryptS3Secret(stored);
     } catch (IllegalArgumentException e) {
       LOG.warn(
           "Cannot decrypt an S3 secret; restore the cluster key or replace the S3 key"

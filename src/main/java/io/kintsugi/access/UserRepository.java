@@ -21,6 +21,9 @@ final class UserRepository {
   /// The value of `aws:userid` for an unsigned request.
   private static final String ANONYMOUS_USER_ID = "anonymous";
 
+  private static final String SELECT =
+      "SELECT * FROM app_user LEFT JOIN identity_user USING (name)";
+
   private final FeatureDatabase db;
 
   UserRepository(FeatureDatabase db) {
@@ -67,12 +70,11 @@ final class UserRepository {
 
   Future<User> get(String name) {
     AccessValidator.requireUserName("user", name);
-    return db.query("SELECT * FROM app_user WHERE name = $1", name)
-        .map(rows -> requireUser(rows, name));
+    return db.query(SELECT + " WHERE name = $1", name).map(rows -> requireUser(rows, name));
   }
 
   Future<UserList> list() {
-    return db.query("SELECT * FROM app_user ORDER BY name")
+    return db.query(SELECT + " ORDER BY name")
         .map(rows -> new UserList(rows.stream().map(UserRepository::toUser).toList()));
   }
 
@@ -86,7 +88,9 @@ final class UserRepository {
     return db.query(
             """
             WITH revoked AS (INSERT INTO revoked_credential (id)
-                             SELECT id FROM credential WHERE user_name = $1 ON CONFLICT DO NOTHING)
+                             SELECT id FROM credential WHERE user_name = $1 ON CONFLICT DO NOTHING),
+                 removed AS (INSERT INTO removed_identity SELECT 'user', name FROM identity_user
+                             WHERE name = $1 ON CONFLICT DO NOTHING)
             DELETE FROM app_user WHERE name = $1 RETURNING *
             """,
             name)
@@ -106,7 +110,10 @@ final class UserRepository {
 
   private static User toUser(Row row) {
     return new User(
-        row.getString("name"), readPermissions(row), row.getOffsetDateTime("created").toInstant());
+        row.getString("name"),
+        readPermissions(row),
+        row.getOffsetDateTime("created").toInstant(),
+        IdentityRepository.toIdentity(row));
   }
 
   static String[] toLabels(List<Permission> permissions) {

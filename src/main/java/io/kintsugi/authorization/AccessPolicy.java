@@ -13,8 +13,12 @@ import io.kintsugi.core.Pure;
 public final class AccessPolicy {
   private AccessPolicy() {}
 
-  /// A credential that may have been revoked can only read the status.
+  /// A credential that may have been revoked can only read the status. One that a policy narrows
+  /// has no permission, because a policy can allow only access to data.
   public static boolean allows(Principal principal, Permission permission) {
+    if (!principal.policiesOrNone().narrowing().isEmpty()) {
+      return false;
+    }
     if (principal.unconfirmed() && permission != Permission.MONITORING_READ) {
       return false;
     }
@@ -22,12 +26,13 @@ public final class AccessPolicy {
         || principal.permissions().contains(Permission.ADMIN);
   }
 
-  /// Decides by name, so the result does not reveal whether the bucket exists.
+  /// Decides by name, so the result does not reveal whether the bucket exists. Policies are left to
+  /// [BucketAccessRules], which must also be asked.
   public static boolean allows(Principal principal, GrantLevel level, String bucket) {
     if (principal.unconfirmed()) {
       return false;
     }
-    return allows(principal, Permission.ADMIN)
+    return principal.permissions().contains(Permission.ADMIN)
         || isGranted(principal, level, bucket)
         || (!bucket.startsWith(".") && isGrantedByPrefix(principal, level, bucket));
   }

@@ -28,6 +28,10 @@ public record AccessRequest(
     return new AccessRequest(principal, action, bucket, otherKey, conditionValues, evaluation);
   }
 
+  AccessRequest withAction(S3Action other) {
+    return new AccessRequest(principal, other, bucket, key, conditionValues, evaluation);
+  }
+
   /// Returns the user name, or null for an anonymous caller.
   @Nullable String user() {
     return principal.isAnonymous() ? null : principal.user();

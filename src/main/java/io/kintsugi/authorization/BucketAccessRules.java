@@ -11,12 +11,14 @@ import io.kintsugi.core.Pure;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The access configuration of one bucket or tree, and the authorization decision.
 ///
-/// A Deny statement in the policy wins. Otherwise a request is allowed by a grant of its
-/// credential, by an Allow statement or by an ACL, and denied if none applies.
+/// A Deny statement wins, in the bucket's policy or in an access policy of the caller. Otherwise a
+/// request is allowed by a grant of its credential, by an Allow statement or by an ACL, and denied
+/// if none applies. A policy that narrows the credential must allow the request as well.
 ///
 /// Owning a bucket or an object allows nothing. Rights are granted to credentials, and a user's
 /// read-only key would otherwise control everything that the user's other keys have created.
@@ -115,20 +117,34 @@ public final class BucketAccessRules {
   public AccessDecision decide(AccessRequest request, @Nullable Map<String, String> attributes) {
     var principal = request.principal();
     boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
-    if (granted && (!hasPolicy() || managesPolicy(request.action()))) {
+    boolean ignoresPolicy = !hasPolicy() || (granted && managesPolicy(request.action()));
+    if (granted && ignoresPolicy && !principal.hasPolicies()) {
       return AccessDecision.ALLOWED_BY_GRANT;
     }
     var tags = attributes == null ? null : tagsOf(attributes);
-    var denied = policy.denies(request, tags, isTree);
-    if (denied != Match.NO) {
-      return denied == Match.YES
-          ? AccessDecision.DENIED_BY_POLICY
-          : AccessDecision.DEPENDS_ON_OBJECT;
+    var caller = CallerRules.of(principal);
+    var deniedToCaller = caller.denies(request, tags, isTree);
+    if (deniedToCaller == Match.YES) {
+      return AccessDecision.DENIED_BY_ACCESS_POLICY;
+    }
+    var denied = ignoresPolicy ? Match.NO : policy.denies(request, tags, isTree);
+    if (denied == Match.YES) {
+      return AccessDecision.DENIED_BY_POLICY;
+    }
+    var excluded = caller.excludes(request, tags);
+    if (excluded == Match.YES) {
+      return AccessDecision.DENIED_BY_NARROWING;
+    }
+    if (deniedToCaller.or(denied).or(excluded) == Match.UNKNOWN) {
+      return AccessDecision.DEPENDS_ON_OBJECT;
     }
     if (granted) {
       return AccessDecision.ALLOWED_BY_GRANT;
     }
-    var allowed = isRestricted(request) ? Match.NO : policy.allows(request, tags);
+    var allowed =
+        caller
+            .allows(request, tags)
+            .or(isRestricted(request) ? Match.NO : policy.allows(request, tags));
     if (allowed == Match.YES) {
       return AccessDecision.ALLOWED_BY_POLICY;
     }
@@ -142,12 +158,29 @@ public final class BucketAccessRules {
   public boolean mayAllowForSomeKey(AccessRequest request) {
     return AccessPolicy.allows(request.principal(), request.action().level(), request.bucket())
         || (!isRestricted(request) && policy.mayAllow(request.user(), request.action()))
+        || CallerRules.of(request.principal()).mayAllowUnder(request.withKey(""))
         || decideByAcl(request, null).isAllowed();
+  }
+
+  /// Returns whether an access policy of the caller allows the request, whatever its grants are.
+  public static boolean isAllowedByAccessPolicy(AccessRequest request) {
+    return CallerRules.of(request.principal()).allows(request, Map.of()) == Match.YES;
+  }
+
+  /// Returns whether ListBuckets shows the bucket of a request for that action. Without the action,
+  /// callers still see the buckets that they may list or locate, unless it is denied.
+  public static boolean isListed(AccessRequest request) {
+    var decision = DEFAULT.decide(request, null);
+    return decision.isAllowed()
+        || (decision != AccessDecision.DENIED_BY_ACCESS_POLICY
+            && Stream.of(S3Action.LIST_BUCKET, S3Action.GET_BUCKET_LOCATION)
+                .anyMatch(action -> DEFAULT.decide(request.withAction(action), null).isAllowed()));
   }
 
   /// Returns whether a Deny may apply to some key that starts with the request's key.
   public boolean mayDenyUnder(AccessRequest request) {
-    return policy.mayDenyUnder(request);
+    return policy.mayDenyUnder(request)
+        || CallerRules.of(request.principal()).mayDenyUnder(request);
   }
 
   /// Returns whether a Deny covers a file that the key of a tree leads to through a symbolic link.
@@ -159,10 +192,15 @@ public final class BucketAccessRules {
         : entry.copies().stream()
             .map(TreeContract.Copy::linkedKey)
             .filter(Objects::nonNull)
-            .anyMatch(key -> policy.denies(request.withKey(key), Map.of(), true) != Match.NO);
+            .map(request::withKey)
+            .anyMatch(target ->
+                policy
+                        .denies(target, Map.of(), true)
+                        .or(CallerRules.of(target.principal()).denies(target, Map.of(), true))
+                    != Match.NO);
   }
 
-  /// No policy can take these actions from a credential with the owner grant.
+  /// No bucket policy can take these actions from a credential with the owner grant.
   private static boolean managesPolicy(S3Action action) {
     return action == S3Action.GET_BUCKET_POLICY
         || action == S3Action.PUT_BUCKET_POLICY

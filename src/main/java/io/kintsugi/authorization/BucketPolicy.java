@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// A compiled bucket policy. [BucketPolicyParser] creates it.
+/// A compiled bucket policy or access policy. [BucketPolicyParser] creates it.
 @Pure
 public final class BucketPolicy {
   static final BucketPolicy EMPTY = new BucketPolicy(List.of());
@@ -42,6 +42,10 @@ public final class BucketPolicy {
 
   boolean mayDenyUnder(AccessRequest request) {
     return denyStatements.stream().anyMatch(statement -> statement.mayMatchUnder(request));
+  }
+
+  boolean mayAllowUnder(AccessRequest request) {
+    return allowStatements.stream().anyMatch(statement -> statement.mayMatchUnder(request));
   }
 
   /// Returns whether a statement allows the action to the user on some resource.

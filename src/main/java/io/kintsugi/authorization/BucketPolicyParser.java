@@ -1,5 +1,6 @@
 package io.kintsugi.authorization;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -18,13 +19,16 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/// Validates and compiles the JSON of a bucket policy.
+/// Validates and compiles the JSON of a bucket policy or an access policy.
 ///
 /// Whatever is not understood is refused, because an ignored element could allow more than its
 /// author intended. Stored policies are parsed again when they are loaded, so validation must never
 /// become stricter without a migration.
 public final class BucketPolicyParser {
+  public static final int MAX_ACCESS_POLICY_BYTES = 20 * 1024;
+
   private static final String VERSION = "2012-10-17";
   private static final String VERSION_WITHOUT_VARIABLES = "2008-10-17";
   private static final String RESOURCE_PREFIX = "arn:aws:s3:::";
@@ -36,7 +40,7 @@ public final class BucketPolicyParser {
   /// Actions of S3 that no request here needs. They are accepted so that policies can be copied.
   private static final Pattern OTHER_ACTIONS =
       Pattern.compile(
-          "s3:(ListAllMyBuckets|HeadBucket|Listen(Bucket)?Notification|RestoreObject"
+          "s3:(HeadBucket|Listen(Bucket)?Notification|RestoreObject"
               + "|DeleteBucketWebsite|PutBucket(Website|Logging|Notification|RequestPayment)"
               + "|Put(Accelerate|Replication)Configuration|Replicate(Object|Delete|Tags)"
               + "|(Get|Put)(Analytics|Inventory|Metrics|IntelligentTiering)Configuration"
@@ -56,16 +60,31 @@ public final class BucketPolicyParser {
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
           .build();
 
-  private final String bucket;
+  /// Null for an access policy.
+  private final @Nullable String bucket;
+
   private final boolean variables;
 
-  private BucketPolicyParser(String bucket, boolean variables) {
+  private BucketPolicyParser(@Nullable String bucket, boolean variables) {
     this.bucket = bucket;
     this.variables = variables;
   }
 
   /// Throws [IllegalArgumentException], with a message for the client, if the policy is invalid.
   public static BucketPolicy parse(String bucket, String text) {
+    return compile(bucket, text);
+  }
+
+  /// Like [#parse] for the policy of a user, a group or a credential. It names no principals, may
+  /// name any bucket, and may have no statements.
+  public static BucketPolicy parseAccessPolicy(String text) {
+    require(
+        text.getBytes(UTF_8).length <= MAX_ACCESS_POLICY_BYTES,
+        "The policy exceeds " + MAX_ACCESS_POLICY_BYTES + " bytes");
+    return compile(null, text);
+  }
+
+  private static BucketPolicy compile(@Nullable String bucket, String text) {
     JsonNode root;
     try {
       root = JSON.readTree(text);
@@ -77,6 +96,9 @@ public final class BucketPolicyParser {
     require(
         version.equals(VERSION) || version.equals(VERSION_WITHOUT_VARIABLES),
         "The Version must be " + VERSION);
+    if (bucket == null && root.path("Statement").isArray() && root.get("Statement").isEmpty()) {
+      return BucketPolicy.EMPTY;
+    }
     var parser = new BucketPolicyParser(bucket, version.equals(VERSION));
     return new BucketPolicy(
         elements(root.path("Statement"), "Statement").stream()
@@ -100,6 +122,9 @@ public final class BucketPolicyParser {
     var effect = node.path("Effect").asText();
     require(effect.equals("Allow") || effect.equals("Deny"), "The Effect must be Allow or Deny");
     boolean allow = effect.equals("Allow");
+    require(
+        bucket != null || !(node.has("Principal") || node.has("NotPrincipal")),
+        "An access policy must not name a Principal");
     require(!allow || !node.has("NotPrincipal"), "NotPrincipal requires the Effect Deny");
     var named = parseActions(strings(either(node, "Action"), "Action"));
     var actions = node.has("NotAction") ? EnumSet.complementOf(named) : named;
@@ -112,8 +137,11 @@ public final class BucketPolicyParser {
                 .map(r -> WildcardPattern.compile(TreeKeyAliases.fold(pathOf(r)), true, variables))
                 .toList();
     require(
-        node.has("NotResource")
-            || actions.stream().allMatch(action -> action.allowedWith() != action)
+        bucket == null
+            || node.has("NotResource")
+            || actions.stream()
+                .allMatch(
+                    action -> action.allowedWith() != action || action == S3Action.LIST_ALL_BUCKETS)
             || anyApplies(actions, resources),
         "Action does not apply to any resource(s) in statement");
     var conditions =
@@ -124,7 +152,9 @@ public final class BucketPolicyParser {
         "s3:ExistingObjectTag does not apply to any action in the statement");
     return new PolicyStatement(
         allow,
-        parsePrincipals(either(node, "Principal")),
+        bucket == null
+            ? Set.of(PolicyStatement.EVERYONE)
+            : parsePrincipals(either(node, "Principal")),
         node.has("NotPrincipal"),
         coveredActions(actions, !allow, node.has("NotAction")),
         patterns,
@@ -188,8 +218,10 @@ public final class BucketPolicyParser {
     var error = "Policy has invalid resource: " + resource;
     require(resource.equals("*") || resource.startsWith(RESOURCE_PREFIX), error);
     var path = pathOf(resource);
-    var bucketPattern = WildcardPattern.compile(path.split("/", 2)[0], true, false);
-    require(bucketPattern.matches(bucket, null, new PolicyEvaluation()), error);
+    if (bucket != null) {
+      var bucketPattern = WildcardPattern.compile(path.split("/", 2)[0], true, false);
+      require(bucketPattern.matches(bucket, null, new PolicyEvaluation()), error);
+    }
     return WildcardPattern.compile(path, true, variables);
   }
 

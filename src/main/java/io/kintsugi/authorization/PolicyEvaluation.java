@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 
-/// The work that bucket policies cause for one request, over all of its decisions.
+/// The work that policies cause for one request, over all of its decisions.
 ///
 /// Work is counted in steps of about one character comparison. A request that uses up its steps is
 /// refused, because the statements that were not evaluated might deny it. Each condition is
@@ -37,7 +37,7 @@ public final class PolicyEvaluation {
     if (remainingSteps < 0) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "The bucket policy is too costly to evaluate for this request. Use fewer patterns with"
+          "A policy is too costly to evaluate for this request. Use fewer patterns with"
               + " several wildcards in the policy, or a smaller request.");
     }
   }

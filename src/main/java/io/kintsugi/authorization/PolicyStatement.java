@@ -31,7 +31,11 @@ record PolicyStatement(
     YES,
     NO,
     /// The result depends on the object's tags, which were not supplied.
-    UNKNOWN
+    UNKNOWN;
+
+    Match or(Match other) {
+      return this == YES || other == NO ? this : other;
+    }
   }
 
   /// Returns whether the statement applies to the request.

@@ -4,9 +4,11 @@ import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.core.Pure;
 import org.jspecify.annotations.Nullable;
 
-/// An action that a bucket policy can name, with the grant level that includes it.
+/// An action that a policy can name, with the grant level that includes it.
 @Pure
 public enum S3Action {
+  /// Decided for each bucket of the listing, and only by access policies.
+  LIST_ALL_BUCKETS("ListAllMyBuckets", Scope.BUCKET, GrantLevel.READ),
   LIST_BUCKET("ListBucket", Scope.BUCKET, GrantLevel.READ),
   LIST_BUCKET_VERSIONS("ListBucketVersions", Scope.BUCKET, GrantLevel.READ),
   LIST_BUCKET_UPLOADS("ListBucketMultipartUploads", Scope.BUCKET, GrantLevel.READ),

@@ -25,21 +25,21 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
           new BackupScope(
               "access",
               new Replace(),
-              Map.of(
-                  "app_user",
-                  new AddMissing("true"),
-                  "credential",
-                  new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)"),
-                  "revoked_credential",
-                  new AddMissing("true"),
-                  "bootstrap",
-                  new AddMissing("true"),
-                  "audit_entry",
-                  new MergeLog("time, seq"),
-                  "ended_session",
-                  new AddMissing("true"),
-                  "used_user_name",
-                  new AddMissing("true"))),
+              Map.ofEntries(
+                  Map.entry("app_user", new AddMissing("true")),
+                  Map.entry(
+                      "credential",
+                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry("revoked_credential", new AddMissing("true")),
+                  Map.entry("identity_user", unlessRemoved("user")),
+                  Map.entry("identity_group", unlessRemoved("group")),
+                  Map.entry("identity_policy", unlessRemoved("policy")),
+                  Map.entry("removed_identity", new AddMissing("true")),
+                  Map.entry("declared_user", new AddMissing("true")),
+                  Map.entry("bootstrap", new AddMissing("true")),
+                  Map.entry("audit_entry", new MergeLog("time, seq")),
+                  Map.entry("ended_session", new AddMissing("true")),
+                  Map.entry("used_user_name", new AddMissing("true")))),
           // Restoring the outbox would send old notifications again.
           new BackupScope("alert", new Replace(), Map.of("outbox", new Omit())),
           // The journal covers the rest of the catalog, or scans rediscover it.
@@ -67,6 +67,11 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
   ///
   /// @param order comma-separated columns that sort the log from oldest to newest
   record MergeLog(String order) implements TableRule {}
+
+  private static TableRule unlessRemoved(String kind) {
+    return new AddMissing(
+        "name NOT IN (SELECT name FROM access.removed_identity WHERE kind = '" + kind + "')");
+  }
 
   TableRule ruleFor(String table) {
     return table.equals("flyway_schema_history")

@@ -1,5 +1,6 @@
 package io.kintsugi.cli;
 
+import io.kintsugi.cli.command.AccessPoliciesCommand;
 import io.kintsugi.cli.command.AlertsCommand;
 import io.kintsugi.cli.command.AuditCommand;
 import io.kintsugi.cli.command.BackupCommand;
@@ -14,6 +15,7 @@ import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.command.ExplainCommand;
 import io.kintsugi.cli.command.ExtractCommand;
 import io.kintsugi.cli.command.GcCommand;
+import io.kintsugi.cli.command.GroupsCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
 import io.kintsugi.cli.command.HelpCommand;
@@ -81,6 +83,8 @@ final class CommandRegistry {
           GcCommand.class,
           CacheCommand.class,
           UsersCommand.class,
+          GroupsCommand.class,
+          AccessPoliciesCommand.class,
           KeysCommand.class,
           TokensCommand.class,
           AuditCommand.class,

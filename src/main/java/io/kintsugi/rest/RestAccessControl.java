@@ -41,6 +41,10 @@ public final class RestAccessControl {
           "user",
           "permissions",
           "grants",
+          "disabled",
+          "policies",
+          "groups",
+          "members",
           "scan_id",
           "heal_request_id");
 
@@ -75,7 +79,12 @@ public final class RestAccessControl {
       case GrantRequired(var level, var blockStore) ->
           authenticated.compose(principal -> {
             var name = blockStore ? Principal.BLOCK_STORE : context.pathParam("name");
-            AccessPolicy.require(principal, level, requireNonNull(name));
+            requireNonNull(name);
+            // Whether a policy allows the request depends on its key, which is validated later.
+            if (blockStore || principal.policiesOrNone().attached().isEmpty()) {
+              AccessPolicy.require(principal, level, name);
+            }
+            AccessPolicy.requireConfirmed(principal);
             return blockStore
                 ? Future.succeededFuture()
                 : bucketPolicies.load(context, principal, name);
@@ -85,9 +94,11 @@ public final class RestAccessControl {
     };
   }
 
-  /// Throws FORBIDDEN if the policy of the bucket denies a validated request.
+  /// Throws FORBIDDEN if a policy denies a validated request, or if nothing allows it.
   void requireNotDenied(RoutingContext context, ApiOperation operation, RestRequest request) {
-    bucketPolicies.require(context, operation, request);
+    if (rule(operation) instanceof GrantRequired grant) {
+      bucketPolicies.require(context, operation, request, grant.blockStore());
+    }
   }
 
   RequestClient clientOf(RoutingContext context) {

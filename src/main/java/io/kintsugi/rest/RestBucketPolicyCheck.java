@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.LoadingCache;
+import io.kintsugi.authorization.AccessDecision;
 import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.authorization.AccessRequest;
 import io.kintsugi.authorization.BucketAccessRules;
@@ -34,15 +35,17 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Applies the Deny statements of a bucket policy to the data routes, for callers other than
-/// administrators. Objects are not looked up, so a Deny that depends on tags always applies.
+/// Applies the caller's access policies to the data routes, and the Deny statements of a bucket
+/// policy for callers other than administrators. Objects are not looked up, so a Deny that depends
+/// on tags always applies.
 ///
 /// The policy is loaded before the body is read, and evaluated after validation, so that it sees
 /// the same key as the handler.
 final class RestBucketPolicyCheck {
   private static final String POLICY_KEY = "kintsugi.bucket-policy";
   private static final String TREE_ROUTES = "/api/v1/trees/";
-  private static final Set<String> LISTINGS = Set.of("listObjects", "listTreeFiles");
+  private static final Set<String> LISTINGS =
+      Set.of("listObjects", "listTreeFiles", "listBlocks", "countBlocks");
 
   /// A compiled policy takes up to 16 bytes for each character.
   private static final long MAX_CACHED_CHARS = 256 * 1024;
@@ -82,10 +85,14 @@ final class RestBucketPolicyCheck {
                 : Future.failedFuture(cause));
   }
 
-  /// Throws FORBIDDEN if the policy that [#load] found denies the request.
-  void require(RoutingContext context, ApiOperation operation, RestRequest request) {
+  /// Throws FORBIDDEN unless a grant or an access policy allows the request, and no policy denies
+  /// it.
+  void require(
+      RoutingContext context, ApiOperation operation, RestRequest request, boolean blockStore) {
     BucketPolicy policy = context.get(POLICY_KEY);
-    if (policy == null) {
+    // The context has the latest rights of a request that was authorized again.
+    var principal = requireNonNull(context.<Principal>get(RestRequest.PRINCIPAL_KEY));
+    if (policy == null && !principal.hasPolicies()) {
       return;
     }
     boolean lists = LISTINGS.contains(operation.id());
@@ -96,19 +103,31 @@ final class RestBucketPolicyCheck {
           default -> S3Action.PUT_OBJECT;
         };
     boolean probes =
-        !operation.method().equals("GET") && ContentRequests.condition(request).revealsObject();
+        !blockStore
+            && !operation.method().equals("GET")
+            && ContentRequests.condition(request).revealsObject();
     var actions = probes ? List.of(action, S3Action.GET_OBJECT) : List.of(action);
-    var principal = requireNonNull(request.principal());
-    String key = lists ? null : request.query(query -> query.requiredText("key"));
-    var values = conditionValues(request, lists);
+    var bucket = blockStore ? Principal.BLOCK_STORE : request.bucket();
+    String key =
+        lists
+            ? null
+            : blockStore
+                ? request.pathParam("cid")
+                : request.query(query -> query.requiredText("key"));
+    var values = conditionValues(request, lists && !blockStore);
     var accesses =
         actions.stream()
-            .map(each -> new AccessRequest(principal, each, request.bucket(), key, values))
+            .map(each -> new AccessRequest(principal, each, bucket, key, values))
             .toList();
     var bucketRules = BucketAccessRules.of(null, policy, null, null);
     var rules = operation.path().startsWith(TREE_ROUTES) ? bucketRules.forTree() : bucketRules;
     for (var access : accesses) {
-      if (!rules.decide(access, null).isAllowed()) {
+      // An Allow of the bucket policy has no effect here.
+      var decision = BucketAccessRules.DEFAULT.decide(access, null);
+      if (decision == AccessDecision.DENIED_BY_DEFAULT) {
+        throw AccessPolicy.denied(access.action().level(), bucket);
+      }
+      if (!decision.isAllowed() || !rules.decide(access, null).isAllowed()) {
         throw denied(access);
       }
     }
@@ -122,7 +141,11 @@ final class RestBucketPolicyCheck {
   private static KintsugiException denied(AccessRequest access) {
     return KintsugiException.of(
         FailureCode.FORBIDDEN,
-        "The bucket policy denies " + access.action().policyName() + " in " + access.bucket());
+        (access.principal().hasPolicies() ? "A policy" : "The bucket policy")
+            + " denies "
+            + access.action().policyName()
+            + " in "
+            + access.bucket());
   }
 
   private ConditionValues conditionValues(RestRequest request, boolean lists) {

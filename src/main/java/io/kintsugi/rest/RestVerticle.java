@@ -25,6 +25,7 @@ import io.kintsugi.rest.resource.ClusterResource;
 import io.kintsugi.rest.resource.GcResource;
 import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
+import io.kintsugi.rest.resource.IdentityResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
 import io.kintsugi.rest.resource.ObjectResource;
@@ -121,6 +122,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(new AccessResource(env).routes());
+    routes.addAll(new IdentityResource(env).routes());
     routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());
     return routes;

@@ -16,6 +16,7 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
@@ -35,6 +36,11 @@ import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -57,6 +63,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.flywaydb.core.Flyway;
 import org.jspecify.annotations.Nullable;
@@ -125,6 +132,70 @@ class AccessVerticleIT {
     client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
     assertFails(FailureCode.AUTH_ERROR, () -> findToken(narrowToken.secret()));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.credential().id()));
+  }
+
+  @Test
+  void tokenHasThePermissionsOfAGroupOnlyWhileItsUserIsAMember() {
+    createUser("app", METRICS_WRITE);
+    var app = NameChanges.adding(List.of("app"));
+    var readonly = NameChanges.adding(List.of("readonly"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("ops", null, List.of(Permission.ADMIN), readonly, app));
+    var token = issue(TOKEN, "app", List.of(Permission.ADMIN)).secret();
+    assertThat(findToken(token).permissions()).containsExactly(Permission.ADMIN);
+    assertThat(findToken(token).policiesOrNone().attached()).hasSize(1);
+
+    client.request(
+        IdentityContract.CHANGE_GROUP,
+        new ChangeGroup("ops", true, null, NameChanges.NONE, NameChanges.NONE));
+    assertThat(findToken(token).permissions()).containsExactly(METRICS_WRITE);
+    assertThat(findToken(token).hasPolicies()).isFalse();
+
+    client.request(IdentityContract.REMOVE_GROUP, new RemoveGroup("ops"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("ops", null, List.of(Permission.ADMIN), readonly, NameChanges.NONE));
+    assertThat(findToken(token).permissions()).containsExactly(METRICS_WRITE);
+  }
+
+  @Test
+  void missingGroupOrPolicyDeniesEverything() throws SQLException {
+    createUser("app");
+    var key = issue(S3_KEY, "app", null).credential().id();
+    var unknown = NameChanges.adding(List.of("gone"));
+    for (var user :
+        Map.of("app", FailureCode.NOT_FOUND, "admin", FailureCode.CONFLICT).entrySet()) {
+      var change = new ChangeUser(user.getKey(), null, unknown, NameChanges.NONE);
+      assertFails(user.getValue(), () -> client.request(IdentityContract.CHANGE_USER, change));
+    }
+    for (var names : List.of("'{gone}', '{}'", "'{}', '{gone}'")) {
+      query(
+          database,
+          "DELETE FROM access.identity_user; INSERT INTO access.identity_user VALUES ('app', false, %s)"
+              .formatted(names));
+      assertThat(findKey(key).principal().policiesOrNone().attached())
+          .containsExactly(BuiltInPolicies.DENY_ALL);
+    }
+  }
+
+  @Test
+  void chosenAccessKeyIsValidatedAndNeverReplacesAnother() {
+    Function<ChosenKey, IssuedCredential> create =
+        chosen ->
+            client.request(
+                AccessContract.CREATE_CREDENTIAL,
+                new CreateCredential(S3_KEY, "admin", "", null, GRANTS, null, null, chosen));
+    assertThat(create.apply(new ChosenKey("abc", "12345678")).credential().id()).isEqualTo("abc");
+    assertFails(FailureCode.CONFLICT, () -> create.apply(new ChosenKey("abc", "87654321")));
+    assertThat(findKey("abc").secretKey()).isEqualTo("12345678");
+    for (var id : List.of("ab", "a/b", "a:b", "configured", "a".repeat(129))) {
+      assertThatThrownBy(() -> create.apply(new ChosenKey(id, null)))
+          .hasMessageContaining("access_key");
+    }
+    assertThatThrownBy(() -> create.apply(new ChosenKey("abcd", "1234567")))
+        .hasMessageContaining("secret_key")
+        .hasMessageNotContaining("1234567");
   }
 
   @Test

@@ -138,6 +138,30 @@ class BackupVerticleIT {
   }
 
   @Test
+  void restoreAddsLostGroupsAndPoliciesButRevivesNoRemovedRights() throws Exception {
+    sql(
+        """
+        INSERT INTO access.app_user VALUES ('gone', '{}');
+        INSERT INTO access.identity_policy VALUES ('lost', '{}'), ('removed', '{}');
+        INSERT INTO access.identity_group VALUES ('lost', false, '{}', '{}'), ('removed', false, '{}', '{}');
+        INSERT INTO access.identity_user VALUES ('zoë', false, '{removed}', '{lost}'), ('gone', false, '{}', '{lost}')
+        """);
+    var backup = backup();
+    sql(
+        """
+        DELETE FROM access.identity_policy; DELETE FROM access.identity_group;
+        DELETE FROM access.app_user WHERE name = 'gone';
+        UPDATE access.identity_user SET disabled = true, groups = '{}', policies = '{}';
+        INSERT INTO access.removed_identity VALUES ('policy', 'removed'), ('group', 'removed'), ('user', 'gone')
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_policy")).isEqualTo("lost");
+    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_group")).isEqualTo("lost");
+    assertThat(sql("SELECT string_agg(u::text, ' ') FROM access.identity_user u"))
+        .isEqualTo("(zoë,t,{},{})");
+  }
+
+  @Test
   void fencedCatalogIsNeitherBackedUpNorChanged() throws Exception {
     var backup = backup();
     sql("DELETE FROM access.app_user WHERE name <> 'admin'");

@@ -571,6 +571,127 @@ class AccessControlIT {
   }
 
   @Test
+  void policiesOfUsersAndGroupsHoldOverS3AndRest(@TempDir Path temp) throws Exception {
+    cli("users", "add", "gina");
+    var secretFile = Files.writeString(temp.resolve("secret"), "eight+/8\n");
+    var key =
+        parseKey(
+            cli(
+                "keys",
+                "add",
+                "--user=gina",
+                "--access-key=g_1",
+                "--secret-key-file=" + secretFile));
+    assertThat(key).isEqualTo(new Key("g_1", "eight+/8"));
+    var token = createToken(JsonObject.of("user", "gina")).getString("token");
+    var deny = accessPolicy("Deny", "s3:*", "arn:aws:s3:::private*", "arn:aws:s3:::photos/file");
+    cli("access-policies", "set", "fence", Files.writeString(temp.resolve("p"), deny).toString());
+    try (var store = s3(key)) {
+      var s3 = store.client();
+      assertThat(bucketNames(store)).isEmpty();
+      cli("groups", "add", "Staff", "--member=gina", "--policy=readwrite");
+      await().until(() -> bucketNames(store).containsAll(List.of("mine", "photos", "private")));
+      store.createBucket("ginas");
+      copy(s3, "private", "ginas");
+      assertThat(status("GET", "/api/v1/buckets/private/content?key=file", token)).isEqualTo(200);
+      assertThat(status("GET", "/api/v1/blocks", token)).isEqualTo(403);
+      assertThat(status("GET", "/api/v1/users", token)).isEqualTo(403);
+
+      cli("access-policies", "attach", "fence", "--user=gina");
+      await().until(() -> !bucketNames(store).contains("private"));
+      assertThat(isDenied(() -> copy(s3, "private", "ginas"))).isTrue();
+      assertThat(isDenied(() -> s3.createBucket(r -> r.bucket("private-2")))).isTrue();
+      assertThat(isDenied(() -> s3.headObject(r -> r.bucket("photos").key("FILE")))).isTrue();
+      await().until(() -> status("GET", "/api/v1/buckets/private/content?key=file", token) == 403);
+      assertThat(status("GET", "/api/v1/buckets/private/objects", token)).isEqualTo(403);
+      assertThat(status("GET", "/api/v1/trees/photos/content?key=file", token)).isEqualTo(403);
+      assertThat(status("GET", "/api/v1/trees/photos/files", token)).isEqualTo(200);
+      var entry = ObjectIdentifier.builder().key("new").build();
+      assertThat(s3.deleteObjects(r -> r.bucket("ginas").delete(d -> d.objects(entry))).deleted())
+          .hasSize(1);
+      s3.deleteBucket(r -> r.bucket("ginas"));
+
+      assertThat(status("DELETE", "/api/v1/access-policies/fence", adminToken)).isEqualTo(409);
+      assertThat(admin("GET", "/api/v1/access-policies/fence", null).getString("document"))
+          .isEqualTo(deny);
+      admin("GET", "/api/v1/access-policies", null);
+      admin("GET", "/api/v1/groups", null);
+      admin("PATCH", "/api/v1/groups/Staff", JsonObject.of("remove_members", List.of("gina")));
+      await().until(() -> bucketNames(store).isEmpty());
+      await().until(() -> status("GET", "/api/v1/trees/photos/files", token) == 403);
+
+      cli("users", "disable", "gina");
+      await().until(() -> isDenied(s3::listBuckets));
+      await().until(() -> status("GET", "/api/v1/trees/photos/files", token) == 401);
+    }
+    assertThat(cli("audit", "list", "--kind=changes")).contains("policies=[\"fence\"]");
+  }
+
+  @Test
+  void policyOfACredentialOnlyNarrowsItsRights() {
+    var policy = accessPolicy("Allow", "s3:*", "arn:aws:s3:::mine*", "arn:aws:s3:::private/*");
+    var body =
+        JsonObject.of("policy", policy, "grants", JsonObject.of("mine", "read", "photos", "read"));
+    var created = admin("POST", "/api/v1/keys", body);
+    var key = new Key(created.getString("access_key"), created.getString("secret_key"));
+    var token = createToken(body).getString("token");
+    try (var store = s3(key)) {
+      assertThat(bucketNames(store)).containsExactly("mine");
+      assertThat(presignedGet(key, "mine").status()).isEqualTo(200);
+      assertThat(presignedGet(key, "photos").status()).isEqualTo(403);
+      assertThat(presignedGet(key, "private").status()).isEqualTo(403);
+      admin("PATCH", "/api/v1/keys/" + key.accessKey(), JsonObject.of("disabled", true));
+      await().until(() -> presignedGet(key, "mine").status() == 403);
+    }
+    assertThat(status("GET", "/api/v1/buckets/mine/content?key=file", token)).isEqualTo(200);
+    assertThat(status("GET", "/api/v1/trees/photos/content?key=file", token)).isEqualTo(403);
+    assertThat(status("GET", "/api/v1/users", token)).isEqualTo(403);
+  }
+
+  @Test
+  void denyHoldsForSettingsOfANewBucketAndForLifecycleRules() {
+    var statements =
+        List.of(
+            JsonObject.of("Effect", "Allow", "Action", "s3:*", "Resource", "*"),
+            JsonObject.of(
+                "Effect",
+                "Deny",
+                "Action",
+                List.of("s3:PutBucketAcl", "s3:DeleteObject"),
+                "Resource",
+                "*"));
+    var policy = JsonObject.of("Statement", statements).encode();
+    var created =
+        admin(
+            "POST",
+            "/api/v1/keys",
+            JsonObject.of("policy", policy, "grants", JsonObject.of("*", "owner")));
+    try (var store =
+        s3(new Key(created.getString("access_key"), created.getString("secret_key")))) {
+      var s3 = store.client();
+      assertThat(isDenied(() -> s3.createBucket(r -> r.bucket("open").acl("public-read"))))
+          .isTrue();
+      var rule =
+          LifecycleRule.builder()
+              .status("Enabled")
+              .filter(f -> f.prefix(""))
+              .expiration(e -> e.days(1))
+              .build();
+      assertThat(
+              isDenied(() ->
+                  s3.putBucketLifecycleConfiguration(
+                      r -> r.bucket("mine").lifecycleConfiguration(c -> c.rules(rule)))))
+          .isTrue();
+    }
+  }
+
+  private static String accessPolicy(String effect, String action, String... resources) {
+    var statement =
+        JsonObject.of("Effect", effect, "Action", action, "Resource", List.of(resources));
+    return JsonObject.of("Version", "2012-10-17", "Statement", statement).encode();
+  }
+
+  @Test
   void onlyAnOwnerCreatesABucket() {
     try (var writer = s3(createKey("*=write"));
         var owner = s3(createKey("new-bucket=owner"))) {
@@ -890,6 +1011,12 @@ class AccessControlIT {
   void administratorCanRebuildTheCatalogAfterTheDatabaseIsLost() throws Exception {
     var lostToken = createToken(new JsonObject()).getString("token");
     var key = createKey("private=read");
+    cli("users", "add", "member");
+    var deny = accessPolicy("Deny", "s3:GetObject", "arn:aws:s3:::private/*");
+    admin("PUT", "/api/v1/access-policies/not-private", JsonObject.of("document", deny));
+    cli("groups", "add", "readers", "--member=member", "--policy=readonly,not-private,writeonly");
+    cli("access-policies", "detach", "writeonly", "--group=readers");
+    var membersKey = parseKey(cli("keys", "add", "--user=member"));
     shareSomeObjects();
     node.terminate();
     TestPostgres.remove(node.data().resolve("postgres"));
@@ -907,7 +1034,11 @@ class AccessControlIT {
 
     assertThat(status("GET", "/api/v1/users", lostToken)).isEqualTo(200);
     try (var limited = s3(key);
+        var member = s3(membersKey);
         var admin = s3(adminKey)) {
+      assertThat(member.get("mine", "file")).isEqualTo(CONTENT);
+      assertThat(isDenied(() -> member.get("private", "file"))).isTrue();
+      assertThat(isDenied(() -> member.put("mine", "file", CONTENT))).isTrue();
       assertThat(limited.get("private", "file")).isEqualTo(CONTENT);
       assertThat(admin.get("mine", "file")).isEqualTo(CONTENT);
     }
@@ -981,7 +1112,7 @@ class AccessControlIT {
     var template =
         target
             .replaceAll("\\?.*", "")
-            .replaceAll("/(users|trees|buckets)/[^/]+", "/$1/{name}")
+            .replaceAll("/(users|groups|access-policies|trees|buckets)/[^/]+", "/$1/{name}")
             .replaceAll("/(tokens|keys)/[^/]+", "/$1/{id}");
     openApi.assertConforms(method, template, response.status(), response.json());
     return requireNonNull(response.data());

@@ -26,6 +26,8 @@ final class BackupSummary {
     return switch (table) {
       case "access.app_user" -> "Users";
       case "access.credential" -> "Tokens and S3 keys";
+      case "access.identity_group" -> "Groups";
+      case "access.identity_policy" -> "Access policies";
       case "access.audit_entry" -> "Audit entries";
       case "alert.alert" -> "Alerts";
       case "alert.channel" -> "Notification channels";
@@ -38,6 +40,9 @@ final class BackupSummary {
       case "access.bootstrap",
           "access.ended_session",
           "access.used_user_name",
+          "access.identity_user",
+          "access.removed_identity",
+          "access.declared_user",
           "access.revoked_credential",
           "alert.notified_alert" ->
           "";

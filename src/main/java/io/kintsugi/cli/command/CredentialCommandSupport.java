@@ -3,6 +3,10 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
+import io.kintsugi.cli.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
@@ -23,11 +27,7 @@ final class CredentialCommandSupport {
     private @Nullable List<String> permissions;
 
     ObjectNode addTo(ObjectNode body) {
-      if (permissions != null) {
-        var array = body.putArray("permissions");
-        permissions.forEach(array::add);
-      }
-      return body;
+      return putNames(body, "permissions", permissions);
     }
   }
 
@@ -51,8 +51,17 @@ final class CredentialCommandSupport {
         description = "Such as 30d, or never. Default: 90d for a token, never for an S3 key.")
     private @Nullable String expiresIn;
 
+    @Option(
+        names = "--policy-file",
+        paramLabel = "FILE",
+        description = "A policy that must also allow each request, and so narrows the rights.")
+    private @Nullable Path policyFile;
+
     ObjectNode toJson() {
       var body = grants == null ? AdminApiClient.object() : grantsBody(grants);
+      if (policyFile != null) {
+        body.put("policy", readText(policyFile));
+      }
       if (user != null) {
         body.put("user", user);
       }
@@ -74,9 +83,38 @@ final class CredentialCommandSupport {
   }
 
   static String formatPermissions(JsonNode owner) {
+    return formatNames(owner, "permissions");
+  }
+
+  static String formatNames(JsonNode owner, String field) {
     var text = new StringJoiner(",").setEmptyValue("-");
-    owner.path("permissions").forEach(permission -> text.add(permission.asText()));
+    owner.path(field).forEach(name -> text.add(name.asText()));
     return text.toString();
+  }
+
+  static String formatState(JsonNode owner) {
+    return owner.path("disabled").asBoolean() ? "disabled" : "enabled";
+  }
+
+  static ObjectNode disabledBody(boolean disabled) {
+    return AdminApiClient.object().put("disabled", disabled);
+  }
+
+  /// Leaves the body as it is if the names are null.
+  static ObjectNode putNames(ObjectNode body, String field, @Nullable List<String> names) {
+    if (names != null) {
+      var array = body.putArray(field);
+      names.forEach(array::add);
+    }
+    return body;
+  }
+
+  static String readText(Path file) {
+    try {
+      return Files.readString(file);
+    } catch (IOException e) {
+      throw CliException.fileError("USAGE", "read", file, e);
+    }
   }
 
   static String formatGrants(JsonNode credential) {
@@ -84,10 +122,13 @@ final class CredentialCommandSupport {
     for (var grant : credential.path("grants").properties()) {
       text.add(grant.getKey() + "=" + grant.getValue().asText());
     }
-    return text.toString();
+    return credential.has("policy") ? text + " (narrowed)" : text.toString();
   }
 
   static String formatExpiry(JsonNode credential) {
+    if (credential.path("disabled").asBoolean()) {
+      return "disabled";
+    }
     if (credential.path("expired").asBoolean()) {
       return "expired";
     }

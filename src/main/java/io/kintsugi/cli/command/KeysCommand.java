@@ -1,11 +1,13 @@
 package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.command.CredentialCommandSupport.NewCredentialOptions;
 import io.kintsugi.cli.output.TextTable;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -37,15 +39,32 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
   @Command(
       mixinStandardHelpOptions = true,
       description = "Creates an S3 key and prints it once, as environment variables.")
-  int add(@Mixin NewCredentialOptions options) {
-    var data = api().post(PATH, options.toJson());
+  int add(
+      @Mixin NewCredentialOptions options,
+      @Option(names = "--access-key", paramLabel = "ID", description = "Default: generated.")
+          @Nullable String accessKey,
+      @Option(
+              names = "--secret-key-file",
+              paramLabel = "FILE",
+              description = "Holds the secret key. Default: generated.")
+          @Nullable Path secretKeyFile) {
+    var body = options.toJson();
+    if (accessKey != null) {
+      body.put("access_key", accessKey);
+    }
+    if (secretKeyFile != null) {
+      body.put("secret_key", CredentialCommandSupport.readText(secretKeyFile).strip());
+    }
+    var data = api().post(PATH, body);
     return root()
         .print(
             data,
             () -> {
               table(List.of(data)).print(err(), "");
               if (data.path("grants").isEmpty()) {
-                err().println("The key has no grants yet; add them with 'keys set'.");
+                err()
+                    .println(
+                        "The key has no grants yet; only policies allow it anything. See 'keys set'.");
               }
               err().println("Store the secret key now; it cannot be shown again.");
               out().println("AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
@@ -69,6 +88,21 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
   @Command(mixinStandardHelpOptions = true, description = "Revokes an S3 key.")
   int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
     return printMessage(api().delete(path(id)), "Removed key " + id);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Refuses an S3 key.")
+  int disable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(true));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  int enable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(false));
+  }
+
+  private int change(String name, ObjectNode body) {
+    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    return printTable(data, table(List.of(data)));
   }
 
   private static String path(String id) {

@@ -1,6 +1,7 @@
 package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.command.CredentialCommandSupport.PermissionOption;
@@ -43,12 +44,30 @@ public final class UsersCommand extends Subcommand implements Callable<Integer> 
         api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed user " + name);
   }
 
+  @Command(mixinStandardHelpOptions = true, description = "Refuses all tokens and keys of a user.")
+  int disable(@Parameters(paramLabel = "NAME") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(true));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  int enable(@Parameters(paramLabel = "NAME") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(false));
+  }
+
+  private int change(String name, ObjectNode body) {
+    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    return printUsers(data, List.of(data));
+  }
+
   private int printUsers(JsonNode data, Iterable<JsonNode> users) {
-    var table = new TextTable("USER", "PERMISSIONS", "CREATED");
+    var table = new TextTable("USER", "PERMISSIONS", "GROUPS", "POLICIES", "STATE", "CREATED");
     for (var user : users) {
       table.row(
           user.path("name").asText(),
           CredentialCommandSupport.formatPermissions(user),
+          CredentialCommandSupport.formatNames(user, "groups"),
+          CredentialCommandSupport.formatNames(user, "policies"),
+          CredentialCommandSupport.formatState(user),
           user.path("created_at").asText());
     }
     return printTable(data, table);

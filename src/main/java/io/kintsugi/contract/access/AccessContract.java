@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -15,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 public final class AccessContract {
   /// Every generated token starts with this, so that scanners and logs can recognize one.
   public static final String TOKEN_PREFIX = "kst_";
+
+  public static final int MAX_ACCESS_KEY_LENGTH = 128;
 
   private static final long LOOKUP_TIMEOUT_MILLIS = 5_000;
   private static final long AUDIT_TIMEOUT_MILLIS = 2_000;
@@ -156,10 +159,16 @@ public final class AccessContract {
 
   /// A person or application that owns credentials.
   ///
-  /// @param permissions the most that the user's tokens can have
-  public record User(String name, List<Permission> permissions, Instant created) {
+  /// @param permissions with those of the user's groups, the most that the user's tokens can have
+  /// @param identity null from a node of the previous release
+  public record User(
+      String name, List<Permission> permissions, Instant created, @Nullable UserIdentity identity) {
     public User {
       permissions = List.copyOf(permissions);
+    }
+
+    public UserIdentity identityOrNone() {
+      return identity == null ? UserIdentity.NONE : identity;
     }
   }
 
@@ -183,6 +192,7 @@ public final class AccessContract {
   ///
   /// @param id the token id or the S3 access key
   /// @param permissions always empty for an S3 key
+  /// @param policy the JSON of a policy that narrows the rights of this credential
   public record Credential(
       String id,
       CredentialKind kind,
@@ -191,31 +201,61 @@ public final class AccessContract {
       List<Permission> permissions,
       Map<String, GrantLevel> grants,
       Instant created,
-      @Nullable Instant expires) {
+      @Nullable Instant expires,
+      @Nullable String policy,
+      @Nullable Boolean disabled) {
     public Credential {
       permissions = List.copyOf(permissions);
       grants = Map.copyOf(grants);
     }
 
+    public boolean hasBeenDisabled() {
+      return Boolean.TRUE.equals(disabled);
+    }
+
+    /// Returns the caller without the policies of the user.
     public Principal toPrincipal() {
-      return new Principal(user, id, permissions, grants, expires);
+      return new Principal(user, id, permissions, grants, expires).narrowedBy(policy);
     }
   }
 
-  /// Issues a token or S3 key. Fails with NOT_FOUND for an unknown user.
+  /// Issues a token or S3 key. Fails with NOT_FOUND for an unknown user, and with CONFLICT if the
+  /// chosen access key exists.
   ///
   /// @param permissions a subset of the user's permissions, or null for all of them
   /// @param expires null for a credential that does not expire
+  /// @param policy the JSON of a policy that narrows the credential's rights
+  /// @param chosen null to generate the access key and the secret
   public record CreateCredential(
       CredentialKind kind,
       String user,
       String description,
       @Nullable List<Permission> permissions,
       Map<String, GrantLevel> grants,
-      @Nullable Instant expires) {
+      @Nullable Instant expires,
+      @Nullable String policy,
+      @Nullable ChosenKey chosen) {
     public CreateCredential {
       permissions = permissions == null ? null : List.copyOf(permissions);
       grants = Map.copyOf(grants);
+    }
+
+    public CreateCredential(
+        CredentialKind kind,
+        String user,
+        String description,
+        @Nullable List<Permission> permissions,
+        Map<String, GrantLevel> grants,
+        @Nullable Instant expires) {
+      this(kind, user, description, permissions, grants, expires, null, null);
+    }
+  }
+
+  /// The parts of a new S3 key that its creator chooses. A null part is generated.
+  public record ChosenKey(@Nullable String accessKey, @Nullable String secretKey) {
+    @Override
+    public String toString() {
+      return "ChosenKey[accessKey=" + accessKey + "]";
     }
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.contract.access;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -12,13 +13,15 @@ import org.jspecify.annotations.Nullable;
 /// @param grants levels by bucket name, by prefix such as `team-*`, or for [#ALL_BUCKETS]
 /// @param expires null if the credential does not expire
 /// @param unconfirmed whether the credential comes from a fenced database and may have been revoked
+/// @param policies null if no access policy applies
 public record Principal(
     String user,
     String credentialId,
     List<Permission> permissions,
     Map<String, GrantLevel> grants,
     @Nullable Instant expires,
-    boolean unconfirmed) {
+    boolean unconfirmed,
+    @Nullable CallerPolicies policies) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
@@ -39,6 +42,7 @@ public record Principal(
   public Principal {
     permissions = List.copyOf(permissions);
     grants = Map.copyOf(grants);
+    policies = CallerPolicies.NONE.equals(policies) ? null : policies;
   }
 
   public Principal(
@@ -47,11 +51,44 @@ public record Principal(
       List<Permission> permissions,
       Map<String, GrantLevel> grants,
       @Nullable Instant expires) {
-    this(user, credentialId, permissions, grants, expires, false);
+    this(user, credentialId, permissions, grants, expires, false, null);
   }
 
   public Principal withUnconfirmed(boolean value) {
-    return new Principal(user, credentialId, permissions, grants, expires, value);
+    return new Principal(user, credentialId, permissions, grants, expires, value, policies);
+  }
+
+  public Principal withPermissions(List<Permission> value) {
+    return new Principal(user, credentialId, value, grants, expires, unconfirmed, policies);
+  }
+
+  /// Replaces the policies of the user and the user's groups.
+  public Principal withAttachedPolicies(List<String> documents) {
+    return withPolicies(new CallerPolicies(documents, policiesOrNone().narrowing()));
+  }
+
+  /// Keeps only those rights that the policy also allows, and none of the permissions.
+  ///
+  /// @param document null to keep all rights
+  public Principal narrowedBy(@Nullable String document) {
+    if (document == null) {
+      return this;
+    }
+    var narrowing = new ArrayList<>(policiesOrNone().narrowing());
+    narrowing.add(document);
+    return withPolicies(new CallerPolicies(policiesOrNone().attached(), narrowing));
+  }
+
+  private Principal withPolicies(CallerPolicies value) {
+    return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, value);
+  }
+
+  public CallerPolicies policiesOrNone() {
+    return policies == null ? CallerPolicies.NONE : policies;
+  }
+
+  public boolean hasPolicies() {
+    return policies != null;
   }
 
   /// Returns the built-in user with all rights.

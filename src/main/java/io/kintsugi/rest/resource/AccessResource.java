@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
 import io.kintsugi.contract.access.AccessContract.Credential;
@@ -17,6 +18,10 @@ import io.kintsugi.contract.access.AccessContract.User;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -55,6 +60,8 @@ public final class AccessResource {
     var routes = new ArrayList<RestRoute>();
     routes.add(RestRoute.get("/api/v1/users", _ -> listUsers()));
     routes.add(RestRoute.post("/api/v1/users", this::createUser));
+    routes.add(RestRoute.patch("/api/v1/users/{name}", this::changeUser));
+    routes.add(RestRoute.patch("/api/v1/keys/{id}", this::changeKey));
     routes.add(RestRoute.delete("/api/v1/users/{name}", this::removeUser));
     for (var kind : CredentialKind.values()) {
       var path = "/api/v1/" + collection(kind);
@@ -86,6 +93,35 @@ public final class AccessResource {
     return env.bus().request(AccessContract.CREATE_USER, create).map(user -> created(user(user)));
   }
 
+  private Future<RestResponse> changeUser(RestRequest request) {
+    var change =
+        request.body(body ->
+            new ChangeUser(
+                request.pathParam("name"),
+                body.flag("disabled"),
+                readChanges(body, "policies"),
+                readChanges(body, "groups")));
+    return env.bus()
+        .request(IdentityContract.CHANGE_USER, change)
+        .map(user -> RestResponse.data(user(user)));
+  }
+
+  private Future<RestResponse> changeKey(RestRequest request) {
+    boolean disabled = request.body(body -> Boolean.TRUE.equals(body.flag("disabled")));
+    return env.bus()
+        .request(
+            IdentityContract.SET_KEY_DISABLED,
+            new SetKeyDisabled(request.pathParam("id"), disabled))
+        .map(changed -> RestResponse.data(credential(changed)));
+  }
+
+  /// Reads the fields `add_NAME` and `remove_NAME`.
+  static NameChanges readChanges(JsonFieldReader body, String name) {
+    return new NameChanges(
+        requireNonNullElse(body.texts("add_" + name), List.of()),
+        requireNonNullElse(body.texts("remove_" + name), List.of()));
+  }
+
   private Future<RestResponse> removeUser(RestRequest request) {
     return env.bus()
         .request(AccessContract.REMOVE_USER, new RemoveUser(request.pathParam("name")))
@@ -109,9 +145,15 @@ public final class AccessResource {
                 requireNonNullElse(body.text("user"), Principal.ADMIN_USER),
                 requireNonNullElse(body.text("description"), ""),
                 // A token that is limited to some buckets must not inherit its user's permissions.
-                body.has("permissions") || body.has("grants") ? readPermissions(body) : null,
+                body.has("permissions") || body.has("grants") || body.has("policy")
+                    ? readPermissions(body)
+                    : null,
                 readGrants(body),
-                readExpiry(kind, body)));
+                readExpiry(kind, body),
+                body.text("policy"),
+                body.has("access_key") || body.has("secret_key")
+                    ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
+                    : null));
     var secretField = kind == CredentialKind.TOKEN ? "token" : "secret_key";
     return env.bus()
         .request(AccessContract.CREATE_CREDENTIAL, create)
@@ -155,7 +197,7 @@ public final class AccessResource {
                     .put("next_after", page.nextCursor())));
   }
 
-  private static List<Permission> readPermissions(JsonFieldReader body) {
+  static List<Permission> readPermissions(JsonFieldReader body) {
     return requireNonNullElse(body.texts("permissions"), List.<String>of()).stream()
         .map(label -> LabeledEnum.parse(Permission.class, label))
         .toList();
@@ -179,11 +221,11 @@ public final class AccessResource {
     return millis == NEVER ? null : env.clock().instant().plusMillis(millis);
   }
 
-  private static RestResponse created(JsonObject data) {
+  static RestResponse created(JsonObject data) {
     return new RestResponse.Data(RestResponse.CREATED, data, Map.of());
   }
 
-  private static <T> JsonArray array(List<T> items, Function<T, Object> toJson) {
+  static <T> JsonArray array(List<T> items, Function<T, Object> toJson) {
     return new JsonArray(items.stream().map(toJson).toList());
   }
 
@@ -191,6 +233,9 @@ public final class AccessResource {
     return new JsonObject()
         .put("name", user.name())
         .put("permissions", array(user.permissions(), Permission::label))
+        .put("disabled", user.identityOrNone().disabled())
+        .put("groups", new JsonArray(user.identityOrNone().groups()))
+        .put("policies", new JsonArray(user.identityOrNone().policies()))
         .put("created_at", ResponseEnvelope.time(user.created()));
   }
 
@@ -203,6 +248,11 @@ public final class AccessResource {
             .put("description", credential.description());
     if (token) {
       json.put("permissions", array(credential.permissions(), Permission::label));
+    } else {
+      json.put("disabled", credential.hasBeenDisabled());
+    }
+    if (credential.policy() != null) {
+      json.put("policy", credential.policy());
     }
     var grants = new JsonObject();
     new TreeMap<>(credential.grants()).forEach((name, level) -> grants.put(name, level.label()));

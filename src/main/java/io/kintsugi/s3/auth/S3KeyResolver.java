@@ -13,8 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// Finds the secret and the grants of an access key, which is either the key in the node's
 /// configuration or one that an administrator has created.
 public final class S3KeyResolver {
-  private static final int MAX_STORED_KEY_LENGTH = 32;
-
   private @Nullable S3Credentials configured;
   private final CredentialCache<S3Credentials> stored;
 
@@ -43,7 +41,7 @@ public final class S3KeyResolver {
     if (configured != null && configured.accessKey().equals(accessKey)) {
       return Future.succeededFuture(configured);
     }
-    if (accessKey.length() > MAX_STORED_KEY_LENGTH) {
+    if (accessKey.length() > AccessContract.MAX_ACCESS_KEY_LENGTH) {
       return Future.failedFuture(AuthenticatedRequest.invalidAccessKey(accessKey));
     }
     return stored

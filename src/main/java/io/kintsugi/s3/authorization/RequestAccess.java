@@ -4,12 +4,18 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.AccessDecision;
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.authorization.AccessRequest;
 import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.BucketAcl;
+import io.kintsugi.authorization.ConditionKeys;
+import io.kintsugi.authorization.ConditionValues;
 import io.kintsugi.authorization.PolicyEvaluation;
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.CopySource;
@@ -20,8 +26,10 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.web.auth.HttpConditionValues;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// The authorization of one S3 request. [S3AccessControl] makes the first decision; handlers use
@@ -67,6 +75,68 @@ public final class RequestAccess {
   /// Returns the rules of the bucket that the request addresses.
   public BucketAccessRules rules() {
     return rules;
+  }
+
+  /// Returns whether a policy of the bucket or of the caller can change a decision.
+  public boolean isSubjectToPolicies() {
+    return rules.hasPolicy() || principal.hasPolicies();
+  }
+
+  /// Keeps those names that ListBuckets shows to the caller. Throws AccessDenied if a policy denies
+  /// that action for all buckets.
+  public void retainListedBuckets(Collection<String> names) {
+    // A caller who may list some prefix sees the bucket.
+    var values =
+        new ConditionValues() {
+          @Override
+          public List<String> get(String key) {
+            return http.get(key);
+          }
+
+          @Override
+          public boolean isCheckedElsewhere(String key) {
+            return key.equals(ConditionKeys.PREFIX)
+                || key.equals(ConditionKeys.DELIMITER)
+                || key.equals(ConditionKeys.MAX_KEYS);
+          }
+        };
+    Function<String, AccessRequest> listing =
+        name ->
+            new AccessRequest(principal, S3Action.LIST_ALL_BUCKETS, name, null, values, evaluation);
+    if (BucketAccessRules.DEFAULT.decide(listing.apply(Principal.ALL_BUCKETS), null)
+        == AccessDecision.DENIED_BY_ACCESS_POLICY) {
+      throw S3GatewayException.of(
+          S3ErrorCode.ACCESS_DENIED, "An access policy denies s3:ListAllMyBuckets.");
+    }
+    expectEntries(names.size());
+    names.removeIf(name -> !BucketAccessRules.isListed(listing.apply(name)));
+  }
+
+  /// Returns whether a caller who has passed the check of CreateBucket may create a new bucket.
+  public boolean mayCreateBucket(String bucket) {
+    var create = new RequiredAccess(S3Action.CREATE_BUCKET, bucket, null, null);
+    return AccessPolicy.allows(principal, GrantLevel.OWNER, bucket)
+        || BucketAccessRules.isAllowedByAccessPolicy(toRequest(create, null));
+  }
+
+  /// Requires the actions for the settings with which a bucket is created. Throws AccessDenied.
+  public void requireInitialDocuments(String bucket, Map<BucketDocumentKind, String> documents) {
+    var privateAcl = new BucketAcl(principal.user(), AccessControlList.ownerOnly(principal.user()));
+    documents.forEach((kind, text) -> {
+      var action =
+          switch (kind) {
+            case ACL -> text.equals(privateAcl.encode()) ? null : S3Action.PUT_BUCKET_ACL;
+            case OWNERSHIP -> S3Action.PUT_OWNERSHIP_CONTROLS;
+            case TAGGING -> S3Action.PUT_BUCKET_TAGGING;
+            case OBJECT_LOCK -> S3Action.PUT_OBJECT_LOCK;
+            default -> throw new IllegalArgumentException("No action for the document " + kind);
+          };
+      if (action != null) {
+        var check =
+            new Check(new RequiredAccess(action, bucket, null, null), BucketAccessRules.DEFAULT);
+        require(check, decide(check, null));
+      }
+    });
   }
 
   /// Returns the owner and ACL attributes for the object that the request creates.
@@ -124,20 +194,20 @@ public final class RequestAccess {
   }
 
   /// Throws AccessDenied if a rule could delete something that a Deny keeps the caller from
-  /// deleting. A caller who may replace the policy could lift the Deny, and is exempt.
+  /// deleting. A caller who may replace the bucket policy could lift its Deny, and is exempt from
+  /// it.
   public void requireLifecycleRules(String bucket, List<RetentionRule> lifecycle) {
     var replace = new RequiredAccess(S3Action.PUT_BUCKET_POLICY, bucket, null, null);
-    if (decide(new Check(replace, rules), null).isAllowed()) {
-      return;
-    }
+    var binding =
+        decide(new Check(replace, rules), null).isAllowed() ? BucketAccessRules.DEFAULT : rules;
     expectEntries(lifecycle.size());
     for (var rule : lifecycle) {
       for (var action : actionsOf(rule)) {
         var request = new AccessRequest(principal, action, bucket, rule.prefix(), http, evaluation);
-        if (rule.enabled() && rules.mayDenyUnder(request)) {
+        if (rule.enabled() && binding.mayDenyUnder(request)) {
           throw S3GatewayException.of(
               S3ErrorCode.ACCESS_DENIED,
-              "The bucket policy denies %s for keys that the rule %s covers."
+              "A policy denies %s for keys that the rule %s covers."
                   .formatted(action.policyName(), rule.id()));
         }
       }
@@ -163,7 +233,7 @@ public final class RequestAccess {
   ///
   /// @param owner the owner of the bucket or object that the ACL is for
   public void requireWithAcl(AccessControlList acl, String owner) {
-    if (targetCheck != null && rules.hasPolicy() && acl.sharesBeyond(owner, rules.owner())) {
+    if (targetCheck != null && isSubjectToPolicies() && acl.sharesBeyond(owner, rules.owner())) {
       aclEquivalents = AclCodec.equivalentHeaders(acl, owner, rules.owner());
       require(targetCheck, decide(targetCheck, authorizedAttributes));
     }
@@ -315,11 +385,22 @@ public final class RequestAccess {
     }
     var access = check.access();
     var action = access.action().policyName() + " in " + access.bucket();
+    if (decision == AccessDecision.DENIED_BY_ACCESS_POLICY) {
+      throw S3GatewayException.of(
+          S3ErrorCode.ACCESS_DENIED, "An access policy denies " + action + ".");
+    }
+    if (decision == AccessDecision.DENIED_BY_NARROWING) {
+      throw S3GatewayException.of(
+          S3ErrorCode.ACCESS_DENIED, "The policy of this key does not allow " + action + ".");
+    }
     boolean granted = BucketAccessRules.DEFAULT.decide(toRequest(access, null), null).isAllowed();
     throw S3GatewayException.of(
         S3ErrorCode.ACCESS_DENIED,
         granted
-            ? "The bucket policy denies " + action + "."
+            ? (principal.hasPolicies() ? "A policy" : "The bucket policy")
+                + " denies "
+                + action
+                + "."
             : "Access denied: %s requires the grant %s, or a policy or ACL that allows it."
                 .formatted(action, access.action().level().label()));
   }

@@ -117,7 +117,7 @@ public final class S3AccessControl {
       S3RequestContext context, S3Operation operation, RequestAccess access, Check check) {
     switch (operation) {
       case S3Operation.CreateBucket create ->
-          authorizeCreateBucket(context, create.bucket(), check);
+          authorizeCreateBucket(context, access, create.bucket(), check);
       case S3Operation.DeleteObjects delete -> {
         var versions =
             new RequiredAccess(S3Action.DELETE_OBJECT_VERSION, delete.bucket(), null, null);
@@ -133,13 +133,17 @@ public final class S3AccessControl {
     return Future.succeededFuture();
   }
 
-  /// Only grants can allow this. A key that was given this bucket is told that it owns it, whoever
-  /// created it, because clients such as rclone try to create the bucket before every upload.
-  private static void authorizeCreateBucket(S3RequestContext context, String bucket, Check check) {
+  /// Only grants and access policies can allow this. A key that was given this bucket is told that
+  /// it owns it, whoever created it, because clients such as rclone try to create the bucket before
+  /// every upload.
+  private static void authorizeCreateBucket(
+      S3RequestContext context, RequestAccess access, String bucket, Check check) {
     var principal = context.authenticated().principal();
-    if (!AccessPolicy.allows(principal, check.access().action().level(), bucket)) {
+    var decision = access.decide(new Check(check.access(), BucketAccessRules.DEFAULT), null);
+    if (decision == AccessDecision.DENIED_BY_DEFAULT) {
       throw AccessPolicy.denied(GrantLevel.OWNER, bucket);
     }
+    access.require(check, decision);
     if (context.documents().text(BucketDocumentKind.ACL) != null
         && !check.rules().owner().equals(principal.user())
         && !principal.grants().containsKey(bucket)

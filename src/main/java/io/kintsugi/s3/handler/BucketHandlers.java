@@ -52,7 +52,7 @@ public final class BucketHandlers {
         .load()
         .compose(
             _ -> env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets()))
-        .onSuccess(response -> {
+        .compose(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
           ListResponseWriter.writeOwner(xml, "Owner", context.authenticated().principal().user());
           var creationTimes = federatedBuckets.creationTimes();
@@ -62,17 +62,14 @@ public final class BucketHandlers {
               creationTimes.put(bucket.name(), bucket.created());
             }
           }
-          var principal = context.authenticated().principal();
-          creationTimes
-              .keySet()
-              .removeIf(name -> !AccessPolicy.allows(principal, GrantLevel.READ, name));
+          context.exchange().access().retainListedBuckets(creationTimes.keySet());
           context.exchange().respond(200, query.write(xml, creationTimes, region));
-        })
-        .mapEmpty();
+          return Future.succeededFuture();
+        });
   }
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateBucket create) {
-    return requireOwner(context.authenticated().principal(), create.bucket())
+    return requireOwner(context, create.bucket())
         .compose(_ -> BucketAccessHandlers.initialDocuments(env, context))
         .compose(accessDocuments ->
             BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
@@ -85,7 +82,8 @@ public final class BucketHandlers {
                                 null,
                                 null,
                                 parseLocation(document),
-                                initialDocuments(context, document, accessDocuments)))))
+                                initialDocuments(
+                                    context, create.bucket(), document, accessDocuments)))))
         .transform(created -> {
           if (created.succeeded()) {
             respondCreated(context, create.bucket());
@@ -138,7 +136,10 @@ public final class BucketHandlers {
 
   /// Returns the documents that a CreateBucket request asks for.
   private static Map<BucketDocumentKind, String> initialDocuments(
-      S3RequestContext context, byte[] body, Map<BucketDocumentKind, String> accessDocuments) {
+      S3RequestContext context,
+      String bucket,
+      byte[] body,
+      Map<BucketDocumentKind, String> accessDocuments) {
     var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
     documents.putAll(accessDocuments);
     var tags = TagSet.fromCreateBucket(body);
@@ -150,6 +151,7 @@ public final class BucketHandlers {
           BucketDocumentKind.OBJECT_LOCK,
           StoredPolicyCodec.encode(new ObjectLockConfiguration(null)));
     }
+    context.exchange().access().requireInitialDocuments(bucket, documents);
     return documents;
   }
 
@@ -169,8 +171,8 @@ public final class BucketHandlers {
 
   /// Tells a writer that the bucket exists instead of denying it, because clients such as rclone
   /// try to create the bucket before every upload.
-  private Future<Void> requireOwner(Principal principal, String bucket) {
-    if (AccessPolicy.allows(principal, GrantLevel.OWNER, bucket)) {
+  private Future<Void> requireOwner(S3RequestContext context, String bucket) {
+    if (context.exchange().access().mayCreateBucket(bucket)) {
       return Future.succeededFuture();
     }
     return find(bucket)

@@ -94,7 +94,7 @@ public final class CopyHandlers {
   private Future<ObjectContract.ObjectStored> authorizeAndCopy(
       S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo info) {
     var inherited = NewVersionAttributes.inheritedByCopy(context);
-    if (!inherited.isEmpty() && context.exchange().access().rules().hasPolicy()) {
+    if (!inherited.isEmpty() && context.exchange().access().isSubjectToPolicies()) {
       return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
     }
     var attributes = NewVersionAttributes.of(context);

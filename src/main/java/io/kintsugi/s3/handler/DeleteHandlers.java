@@ -147,7 +147,7 @@ public final class DeleteHandlers {
             env, context, MAX_DOCUMENT_BYTES, true, XmlRequestParser::parseDelete)
         .compose(document ->
             // A large policy and 1,000 long keys would occupy the event loop for too long.
-            exchange.access().rules().hasPolicy()
+            exchange.access().isSubjectToPolicies()
                 ? exchange.compute(() -> authorizeKeys(context, bucket, document))
                 : Future.succeededFuture(authorizeKeys(context, bucket, document)));
   }

@@ -1,0 +1,32 @@
+package io.kintsugi.access;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import java.util.List;
+
+/// What a user's account and groups give to each of the user's credentials.
+///
+/// @param exists false if no user has the name; the rest then comes from the given groups alone
+/// @param permissions those of the user and of the enabled groups
+/// @param policies the documents that are attached to the user and to the enabled groups
+record UserRights(
+    boolean exists, boolean disabled, List<Permission> permissions, List<String> policies) {
+  static final UserRights ADMINISTRATOR =
+      new UserRights(true, false, List.of(Permission.ADMIN), List.of());
+
+  boolean maySignIn() {
+    return exists && !disabled;
+  }
+
+  /// Attaches the policies, and removes the permissions that the user no longer has.
+  Principal applyTo(Principal principal) {
+    var held = principal.permissions();
+    var kept =
+        permissions.contains(Permission.ADMIN)
+            ? held
+            : permissions.stream()
+                .filter(each -> held.contains(each) || held.contains(Permission.ADMIN))
+                .toList();
+    return principal.withPermissions(kept).withAttachedPolicies(policies);
+  }
+}

@@ -1,0 +1,158 @@
+package io.kintsugi.contract.access;
+
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.core.bus.RpcMethod;
+import java.util.List;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API for groups and access policies, and for what is attached to a user.
+///
+/// Every change is journaled, and reaches the gateways like the revocation of a credential. All
+/// calls can be repeated. Unknown names fail with NOT_FOUND.
+public final class IdentityContract {
+  /// Creates or replaces a policy. Fails with CONFLICT for a built-in one.
+  public static final RpcMethod<PutAccessPolicy, NamedPolicy> PUT_ACCESS_POLICY =
+      new RpcMethod<>("access.call.put-access-policy.v1", PutAccessPolicy.class, NamedPolicy.class);
+
+  public static final RpcMethod<AccessPolicyRef, NamedPolicy> GET_ACCESS_POLICY =
+      new RpcMethod<>("access.call.get-access-policy.v1", AccessPolicyRef.class, NamedPolicy.class);
+
+  public static final RpcMethod<ListAccessPolicies, AccessPolicyList> LIST_ACCESS_POLICIES =
+      new RpcMethod<>(
+          "access.call.list-access-policies.v1", ListAccessPolicies.class, AccessPolicyList.class);
+
+  /// Fails with CONFLICT if the policy is built in or attached, since it may hold a Deny.
+  public static final RpcMethod<AccessPolicyRef, NamedPolicy> REMOVE_ACCESS_POLICY =
+      new RpcMethod<>(
+          "access.call.remove-access-policy.v1", AccessPolicyRef.class, NamedPolicy.class);
+
+  /// Fails with CONFLICT if the group exists.
+  public static final RpcMethod<ChangeGroup, Group> CREATE_GROUP =
+      new RpcMethod<>("access.call.create-group.v1", ChangeGroup.class, Group.class);
+
+  public static final RpcMethod<ChangeGroup, Group> CHANGE_GROUP =
+      new RpcMethod<>("access.call.change-group.v1", ChangeGroup.class, Group.class);
+
+  public static final RpcMethod<ListGroups, GroupList> LIST_GROUPS =
+      new RpcMethod<>("access.call.list-groups.v1", ListGroups.class, GroupList.class);
+
+  /// Also ends all memberships.
+  public static final RpcMethod<RemoveGroup, Group> REMOVE_GROUP =
+      new RpcMethod<>("access.call.remove-group.v1", RemoveGroup.class, Group.class);
+
+  /// Fails with CONFLICT for the built-in user.
+  public static final RpcMethod<ChangeUser, User> CHANGE_USER =
+      new RpcMethod<>("access.call.change-user.v1", ChangeUser.class, User.class);
+
+  public static final RpcMethod<SetKeyDisabled, Credential> SET_KEY_DISABLED =
+      new RpcMethod<>("access.call.set-key-disabled.v1", SetKeyDisabled.class, Credential.class);
+
+  /// An IAM-style policy and those to whom it is attached.
+  ///
+  /// @param document the JSON text, which a list may omit
+  public record NamedPolicy(
+      String name,
+      @Nullable String document,
+      boolean builtIn,
+      List<String> users,
+      List<String> groups) {
+    public NamedPolicy {
+      users = List.copyOf(users);
+      groups = List.copyOf(groups);
+    }
+  }
+
+  public record PutAccessPolicy(String name, String document) {}
+
+  public record AccessPolicyRef(String name) {}
+
+  public record ListAccessPolicies() {}
+
+  public record AccessPolicyList(List<NamedPolicy> policies) {
+    public AccessPolicyList {
+      policies = List.copyOf(policies);
+    }
+  }
+
+  /// A set of users who share policies and permissions.
+  ///
+  /// @param disabled whether its policies and permissions are ignored
+  /// @param permissions are added to those of each member
+  public record Group(
+      String name,
+      boolean disabled,
+      List<Permission> permissions,
+      List<String> policies,
+      List<String> members) {
+    public Group {
+      permissions = List.copyOf(permissions);
+      policies = List.copyOf(policies);
+      members = List.copyOf(members);
+    }
+  }
+
+  /// Names to add to a set and to remove from it. Removing an absent name has no effect.
+  public record NameChanges(List<String> add, List<String> remove) {
+    public static final NameChanges NONE = new NameChanges(List.of(), List.of());
+
+    public NameChanges {
+      add = List.copyOf(add);
+      remove = List.copyOf(remove);
+    }
+
+    public static NameChanges adding(List<String> names) {
+      return new NameChanges(names, List.of());
+    }
+
+    public List<String> applyTo(List<String> names) {
+      var changed = new TreeSet<>(names);
+      changed.addAll(add);
+      remove.forEach(changed::remove);
+      return List.copyOf(changed);
+    }
+  }
+
+  /// A null field keeps its value.
+  public record ChangeGroup(
+      String name,
+      @Nullable Boolean disabled,
+      @Nullable List<Permission> permissions,
+      NameChanges policies,
+      NameChanges members) {
+    public ChangeGroup {
+      permissions = permissions == null ? null : List.copyOf(permissions);
+    }
+  }
+
+  public record ListGroups() {}
+
+  public record GroupList(List<Group> groups) {
+    public GroupList {
+      groups = List.copyOf(groups);
+    }
+  }
+
+  public record RemoveGroup(String name) {}
+
+  /// What is attached to a user.
+  ///
+  /// @param disabled whether all credentials of the user are refused
+  public record UserIdentity(boolean disabled, List<String> groups, List<String> policies) {
+    public static final UserIdentity NONE = new UserIdentity(false, List.of(), List.of());
+
+    public UserIdentity {
+      groups = List.copyOf(groups);
+      policies = List.copyOf(policies);
+    }
+  }
+
+  /// A null field keeps its value.
+  public record ChangeUser(
+      String name, @Nullable Boolean disabled, NameChanges policies, NameChanges groups) {}
+
+  public record SetKeyDisabled(String accessKey, boolean disabled) {}
+
+  private IdentityContract() {}
+}
