@@ -704,6 +704,8 @@ public final class KintsugiNode {
     json.put("hosts", new JsonArray(config.hosts())).put("port", config.s3Port());
     json.put("spoolDirectory", spoolDirectory());
     json.put("domain", config.s3Protocol().domain())
+        .put("region", config.s3Protocol().region())
+        .put("corsOrigins", new JsonArray(config.s3Protocol().corsOrigins()))
         .put("signatureV2", config.s3Protocol().signatureV2())
         .put("behindTlsProxy", config.s3Protocol().behindTlsProxy());
     if (config.mode() == NodeMode.SERVE && !config.hasS3Key()) {

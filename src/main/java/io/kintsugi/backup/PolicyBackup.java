@@ -146,6 +146,7 @@ final class PolicyBackup {
                 saved.tasksMillis(),
                 saved.alertsMillis(),
                 saved.auditMillis(),
-                saved.metricsMillis()));
+                saved.metricsMillis(),
+                saved.document()));
   }
 }

@@ -43,6 +43,7 @@ public final class CliS3Client {
   private final URI endpoint;
   private final SigV4Signer signer;
   private final HttpClient http;
+  private String region = "us-east-1";
 
   /// @param caFile the certificates to trust, or null for those of the JDK
   public CliS3Client(URI endpoint, String accessKey, String secretKey, @Nullable Path caFile) {
@@ -59,11 +60,18 @@ public final class CliS3Client {
     }
   }
 
-  /// Throws unless the credentials grant access to the bucket.
-  public void requireReadable(String bucket) {
+  /// Throws unless the credentials grant access to the bucket. Returns the node's region, for which
+  /// later requests are signed.
+  public String requireReadable(String bucket) {
     var operation = "access the bucket " + bucket;
     var request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), Digests.EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofString(), operation);
+    var reported = response.headers().firstValue("x-amz-bucket-region").orElse(region);
+    if (!reported.equals(region)) {
+      region = reported;
+      request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), Digests.EMPTY_SHA256);
+      response = send(request, BodyHandlers.ofString(), operation);
+    }
     if (response.statusCode() == FORBIDDEN) {
       throw new CliException(
           "FORBIDDEN",
@@ -74,6 +82,7 @@ public final class CliS3Client {
     if (response.statusCode() != OK) {
       throw toException(operation, response.statusCode(), response.body());
     }
+    return region;
   }
 
   /// Uploads a file. The node verifies the content against the signed `sha256`.
@@ -120,8 +129,7 @@ public final class CliS3Client {
     var uri = URI.create(endpoint + path);
     var request = HttpRequest.newBuilder(uri).method(method, body).timeout(RESPONSE_TIMEOUT);
     var host = Map.of("host", uri.getRawAuthority());
-    var headers =
-        signer.sign(method, uri.getRawPath(), "", host, sha256, "us-east-1", Instant.now());
+    var headers = signer.sign(method, uri.getRawPath(), "", host, sha256, region, Instant.now());
     headers.remove("host"); // HttpClient sets this header itself.
     headers.forEach(request::header);
     return request.build();

@@ -79,6 +79,8 @@ record TomlConfig(
       @JsonProperty("access_key") @Nullable String accessKey,
       @JsonProperty("secret_file") @Nullable String secretFile,
       @Nullable String domain,
+      @Nullable String region,
+      @JsonProperty("cors_origins") @Nullable List<String> corsOrigins,
       @JsonProperty("signature_v2") @Nullable Boolean signatureV2,
       @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy,
       @JsonProperty("max_lock_retention") @Nullable String maxLockRetention) {}

@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.json.JsonArray;
@@ -20,13 +21,14 @@ import org.jspecify.annotations.Nullable;
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
 /// @param domain the base domain for virtual-hosted-style requests, or null for path style only
 /// @param signatureV2 whether Signature Version 2 is accepted
+/// @param corsOrigins the web origins that may use buckets without CORS rules of their own
 record S3GatewayConfig(
     List<String> hosts,
     int port,
     String accessKey,
     @Nullable String secretFile,
     @Nullable String secretKey,
-    String region,
+    S3Region region,
     int maxConnections,
     long requestMemoryBytes,
     Path spoolDirectory,
@@ -34,11 +36,13 @@ record S3GatewayConfig(
     long keepAliveMillis,
     @Nullable String domain,
     boolean signatureV2,
+    List<String> corsOrigins,
     TrustedProxies proxies) {
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
   S3GatewayConfig {
     hosts = List.copyOf(hosts);
+    corsOrigins = List.copyOf(corsOrigins);
     if (port < 0 || port > 65_535) {
       throw new IllegalArgumentException("port must be 0 to 65535, not " + port);
     }
@@ -59,7 +63,7 @@ record S3GatewayConfig(
         json.getString("accessKey", ""),
         json.getString("secretFile"),
         json.getString("secretKey"),
-        json.getString("region", "us-east-1"),
+        new S3Region(json.getString("region")),
         json.getInteger("maxConnections", ListenerShare.S3.defaultMaxConnections()),
         json.getLong("requestMemoryBytes", ListenerShare.S3.requestMemoryBytes()),
         Path.of(json.getString("spoolDirectory", System.getProperty("java.io.tmpdir"))),
@@ -67,6 +71,7 @@ record S3GatewayConfig(
         json.getLong("keepAliveMillis", 10_000L),
         json.getString("domain"),
         json.getBoolean("signatureV2", true),
+        json.getJsonArray("corsOrigins", JsonArray.of()).stream().map(String.class::cast).toList(),
         TrustedProxies.fromConfig(json));
   }
 

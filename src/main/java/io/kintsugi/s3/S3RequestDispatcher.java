@@ -24,6 +24,7 @@ import io.kintsugi.s3.handler.CopyHandlers;
 import io.kintsugi.s3.handler.DeleteHandlers;
 import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.GetHandlers;
+import io.kintsugi.s3.handler.HealthProbeHandlers;
 import io.kintsugi.s3.handler.LifecycleHandlers;
 import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.handler.MultipartHandlers;
@@ -83,6 +84,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final FederatedBucketCache federatedBuckets;
   private final TreeCopyHandlers treeCopyHandlers;
   private final TreeHandlers treeHandlers;
+  private final HealthProbeHandlers probeHandlers;
   private final CorsFilter corsFilter;
   private final CorsHandlers corsHandlers;
   private final FormUploadHandler formUploads;
@@ -135,7 +137,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
                 putHandlers,
                 multipartHandlers,
                 keepAlive));
-    corsFilter = new CorsFilter(documents, config.usesDevelopmentSecret());
+    probeHandlers = new HealthProbeHandlers(env);
+    corsFilter = new CorsFilter(documents, config.corsOrigins(), config.usesDevelopmentSecret());
     corsHandlers = new CorsHandlers(env, documents);
     formUploads =
         new FormUploadHandler(vertx, env.clock(), config.spoolDirectory(), authenticator, this);
@@ -172,6 +175,10 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var head =
         S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
     var hostBucket = VirtualHosts.hostBucket(head, config.domain());
+    var probe = HealthProbeHandlers.parse(head, hostBucket);
+    if (probe != null) {
+      return UnauthorizedBody.holdDuring(exchange, probeHandlers.handle(exchange, probe));
+    }
     if (head.method().equals("OPTIONS")) {
       return UnauthorizedBody.holdDuring(
           exchange, corsFilter.preflight(exchange, head, hostBucket));
@@ -188,10 +195,18 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var path = String.valueOf(exchange.request().path());
     var login = authenticator.authenticate(exchange.loginAttempt(), head, path, hostBucket);
     return UnauthorizedBody.holdDuring(exchange, login)
+        .map(AuthenticatedRequest::withNormalizedOptions)
         .compose(authenticated -> {
           var operation = S3OperationParser.parse(authenticated.head(), hostBucket);
           return UnauthorizedBody.holdDuring(
                   exchange, authorize(exchange, authenticated, operation))
+              .onFailure(_ -> {
+                // SDKs look up the region of a bucket with an anonymous HeadBucket.
+                if (operation instanceof S3Operation.HeadBucket) {
+                  exchange.addResponseHeader(
+                      BucketHandlers.REGION_HEADER, config.region().reportedTo(head));
+                }
+              })
               .compose(
                   context -> withBodyMemory(context, operation, () -> route(context, operation)));
         });

@@ -163,7 +163,7 @@ class AnalyticsWorkerVerticleTest {
     awaitCount(176);
 
     // Nothing was deleted while the policy was unreadable. Its period covers every resolution.
-    var policy = new RetentionPolicy(1, List.of(), 1_000, 1_000, 1_000, 1_000);
+    var policy = new RetentionPolicy(1, List.of(), 1_000, 1_000, 1_000, 1_000, null);
     VertxEnvironment.of(node, new JsonObject())
         .bus()
         .handle(RetentionContract.GET_RETENTION_POLICY, _ -> Future.succeededFuture(policy));

@@ -302,6 +302,24 @@ class BucketOperationsIT {
 
   @ParameterizedTest
   @EnumSource
+  void badVersionIdDoesNotStopOtherDeletes(BucketKind kind) throws Exception {
+    bucket = createBucket(kind);
+    List.of("a", "b").forEach(key -> put(key, key));
+    var malformed = ObjectIdentifier.builder().key("a").versionId("v1").build();
+    var unknown = ObjectIdentifier.builder().key("a").versionId("0".repeat(32)).build();
+    var valid = ObjectIdentifier.builder().key("b").build();
+
+    var all =
+        s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(malformed, unknown, valid)));
+    var alone = s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(malformed)));
+
+    assertThat(all.errors()).containsAll(alone.errors());
+    assertThat(alone.errors()).extracting(error -> error.code()).containsExactly("NoSuchVersion");
+    assertThat(list("", null)).containsExactly("a");
+  }
+
+  @ParameterizedTest
+  @EnumSource
   void conditionalWritesAndDeletesCompareTheEtag(BucketKind kind) throws Exception {
     bucket = createBucket(kind);
     assertFails(404, () -> put("k", "x", b -> b.ifMatch(MD5_OF_HELLO)));

@@ -428,14 +428,35 @@ class S3ProtocolIT {
   }
 
   @Test
-  void rejectsLocationOfAnotherRegion() throws IOException {
-    var body =
-        "<CreateBucketConfiguration><LocationConstraint>%s</LocationConstraint></CreateBucketConfiguration>";
-    assertError(
-        send("PUT /located", body.formatted("eu-west-1")),
-        400,
-        "IllegalLocationConstraintException");
-    ok("PUT /located", body.formatted("us-east-1"));
+  void healthProbesOfMinioPass() throws IOException {
+    for (var probe :
+        List.of("live", "ready", "cluster", "cluster/read", "cluster?maintenance=true")) {
+      try (var client = new RawS3Client(URI.create(node.s3Url()).getPort())) {
+        client.send("GET /minio/health/" + probe + " HTTP/1.1\r\nHost: storage\r\n\r\n");
+        assertThat(client.receive().status()).as(probe).isEqualTo(probe.contains("?") ? 412 : 200);
+      }
+    }
+  }
+
+  @Test
+  void lifecycleReadsBackAsSentUntilItsRulesChange() throws Exception {
+    var header = "x-amz-transition-default-minimum-object-size";
+    var rule =
+        "<Rule><ID>a</ID><Filter></Filter><Expiration><Days>9</Days></Expiration><Status>Enabled</Status></Rule>";
+    var document = "<LifecycleConfiguration>" + rule + "</LifecycleConfiguration>";
+    ok("PUT /declared", "");
+    assertError(send("PUT /declared?lifecycle", document, header + ": 1"), 400, "InvalidArgument");
+    ok("PUT /declared?lifecycle", document, header + ": varies_by_storage_class");
+    var path = "/admin/policy/retention/buckets/declared";
+    node.rest().put(path, node.rest().get(path).toString());
+    var read = ok("GET /declared?lifecycle", "");
+    assertThat(read.body()).contains(rule);
+    assertThat(read.headers()).containsEntry(header, "varies_by_storage_class");
+
+    node.rest().put(path, node.rest().get(path).toString().replace("9d", "8d"));
+    read = ok("GET /declared?lifecycle", "");
+    assertThat(elements(read, "Days")).containsExactly("8");
+    assertThat(read.headers()).containsEntry(header, "all_storage_classes_128K");
   }
 
   @ParameterizedTest

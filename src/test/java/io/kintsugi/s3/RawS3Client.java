@@ -29,6 +29,7 @@ public final class RawS3Client implements AutoCloseable {
 
   final Socket socket;
   private final String host;
+  private String region = "us-east-1";
 
   RawS3Client(int port, int receiveBytes) throws IOException {
     socket = new Socket();
@@ -42,6 +43,11 @@ public final class RawS3Client implements AutoCloseable {
 
   public RawS3Client(int port) throws IOException {
     this(port, 0);
+  }
+
+  RawS3Client inRegion(String signingRegion) {
+    region = signingRegion;
+    return this;
   }
 
   /// Returns a signed request line and headers.
@@ -67,12 +73,12 @@ public final class RawS3Client implements AutoCloseable {
         new ArrayList<>(headers.keySet().stream().map(n -> n.toLowerCase(Locale.ROOT)).toList());
     signed.removeIf(name -> name.equals("expect") || name.equals("transfer-encoding"));
     signed.sort(null);
-    var scope = date + "/us-east-1/s3/aws4_request";
+    var scope = date + "/" + region + "/s3/aws4_request";
     var signature =
         new SigV4Signature(
             S3GatewayFixture.ACCESS_KEY,
             date,
-            "us-east-1",
+            region,
             scope,
             timestamp,
             Instant.now(),
@@ -83,7 +89,7 @@ public final class RawS3Client implements AutoCloseable {
     var request =
         signature.canonicalRequest(
             S3RequestHead.parse(method, target, headers.entrySet()), payload);
-    var key = SigV4.signingKey(secret, date, "us-east-1");
+    var key = SigV4.signingKey(secret, date, region);
     headers.put(
         "Authorization",
         "AWS4-HMAC-SHA256 Credential="

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.s3.RawS3Client.Response;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -20,6 +22,7 @@ class S3CorsTest {
   private static final String SECRET = "a-private-secret";
   private static final String ALLOW_ORIGIN = "access-control-allow-origin";
   private static final String APP = "https://app.example.com";
+  private static final String DEFAULT_ORIGIN = "https://intranet";
   private static final String RULES =
       """
       <CORSRule><ID>app</ID><AllowedOrigin>https://*.example.com</AllowedOrigin>\
@@ -33,7 +36,9 @@ class S3CorsTest {
 
   @BeforeAll
   static void start() throws IOException {
-    gateway = new S3GatewayFixture(JsonObject.of("secretKey", SECRET));
+    gateway =
+        new S3GatewayFixture(
+            JsonObject.of("secretKey", SECRET, "corsOrigins", JsonArray.of(DEFAULT_ORIGIN)));
     send("PUT", "/b-1", Map.of(), "");
     assertThat(putRules("b-1", RULES).status()).isEqualTo(200);
   }
@@ -99,6 +104,31 @@ class S3CorsTest {
   })
   void rejectsInvalidRule(String from, String to, String code) throws IOException {
     assertThat(putRules("b-1", RULES.replace(from, to)).body()).contains(code);
+  }
+
+  @Test
+  void defaultOriginsApplyUnlessTheBucketHasRules() throws IOException {
+    send("PUT", "/b-3", Map.of(), "");
+    for (var path : List.of("/", "/b-3/k", "/missing")) {
+      assertThat(preflight(path, DEFAULT_ORIGIN, "DELETE", "authorization").headers())
+          .containsEntry(ALLOW_ORIGIN, DEFAULT_ORIGIN)
+          .containsEntry("access-control-allow-headers", "authorization");
+    }
+    var headers = send("PUT", "/b-3/k", Map.of("Origin", DEFAULT_ORIGIN), "x").headers();
+    assertThat(headers.get("access-control-expose-headers")).contains("ETag");
+    assertThat(preflight("/b-1/k", DEFAULT_ORIGIN, "DELETE", "").status()).isEqualTo(403);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"http://localhost:3000, 404", "https://evil.example, 403"})
+  void defaultWildcardCoversOnlyLocalPagesWithTheDevelopmentSecret(String origin, int status)
+      throws IOException {
+    try (var development = new S3GatewayFixture(JsonObject.of("corsOrigins", JsonArray.of("*")));
+        var client = new RawS3Client(development.port)) {
+      client.send(
+          client.signedHead("GET", "/b-1/k", Digests.EMPTY_SHA256, Map.of("Origin", origin)));
+      assertThat(client.receive().status()).isEqualTo(status);
+    }
   }
 
   @Test

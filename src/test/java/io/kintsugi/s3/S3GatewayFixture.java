@@ -63,9 +63,13 @@ public final class S3GatewayFixture implements AutoCloseable {
   }
 
   public S3Client client() {
+    return client("us-east-1");
+  }
+
+  S3Client client(String region) {
     return S3Client.builder()
         .endpointOverride(endpoint())
-        .region(Region.US_EAST_1)
+        .region(Region.of(region))
         .credentialsProvider(CREDENTIALS)
         .forcePathStyle(true)
         .overrideConfiguration(c -> c.retryStrategy(r -> r.maxAttempts(1)))
@@ -74,9 +78,13 @@ public final class S3GatewayFixture implements AutoCloseable {
   }
 
   S3Presigner presigner() {
+    return presigner("us-east-1");
+  }
+
+  S3Presigner presigner(String region) {
     return S3Presigner.builder()
         .endpointOverride(endpoint())
-        .region(Region.US_EAST_1)
+        .region(Region.of(region))
         .credentialsProvider(CREDENTIALS)
         .serviceConfiguration(S3Configuration.builder().pathStyleAccessEnabled(true).build())
         .build();

@@ -14,7 +14,6 @@ public final class SignedForm {
   public static final String CONTENT_TYPE = "multipart/form-data; boundary=frontier";
 
   private static final String DATE = "20260102";
-  private static final String CREDENTIAL = "kintsugi/" + DATE + "/us-east-1/s3/aws4_request";
 
   private SignedForm() {}
 
@@ -22,20 +21,25 @@ public final class SignedForm {
   ///
   /// @param conditions further JSON conditions, each followed by a comma
   public static Map<String, String> fields(String bucket, String key, String conditions) {
+    return fields(bucket, key, conditions, "us-east-1");
+  }
+
+  static Map<String, String> fields(String bucket, String key, String conditions, String region) {
+    var credential = "kintsugi/" + DATE + "/" + region + "/s3/aws4_request";
     var policy =
         """
         {"expiration": "%s", "conditions": [%s {"bucket": "%s"}, ["starts-with", "$key", ""],
           {"x-amz-algorithm": "%s"}, {"x-amz-credential": "%s"}, ["starts-with", "$x-amz-date", ""]]}
         """
             .formatted(
-                Instant.now().plusSeconds(3600), conditions, bucket, SigV4.ALGORITHM, CREDENTIAL);
+                Instant.now().plusSeconds(3600), conditions, bucket, SigV4.ALGORITHM, credential);
     var encoded = Base64.getEncoder().encodeToString(policy.getBytes(UTF_8));
-    var signingKey = SigV4.signingKey(S3GatewayFixture.SECRET_KEY, DATE, "us-east-1");
+    var signingKey = SigV4.signingKey(S3GatewayFixture.SECRET_KEY, DATE, region);
     var fields = new LinkedHashMap<String, String>();
     fields.put("key", key);
     fields.put("Policy", encoded);
     fields.put("x-amz-algorithm", SigV4.ALGORITHM);
-    fields.put("x-amz-credential", CREDENTIAL);
+    fields.put("x-amz-credential", credential);
     fields.put("x-amz-date", DATE + "T000000Z");
     fields.put("x-amz-signature", SigV4.sign(signingKey, encoded));
     return fields;

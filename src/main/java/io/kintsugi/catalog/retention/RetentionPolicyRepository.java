@@ -137,13 +137,16 @@ public final class RetentionPolicyRepository {
           "version",
           Long.toString(current.version()));
     }
+    var rules = requireNonNullElse(change.rules(), current.rules());
+    boolean keepsDocument = change.document() == null && rules.equals(current.rules());
     return RetentionValidator.requireValid(
         new RetentionPolicy(
             current.version() + 1,
-            requireNonNullElse(change.rules(), current.rules()),
+            rules,
             requireNonNullElse(change.tasksMillis(), current.tasksMillis()),
             requireNonNullElse(change.alertsMillis(), current.alertsMillis()),
             requireNonNullElse(change.auditMillis(), current.auditMillis()),
-            requireNonNullElse(change.metricsMillis(), current.metricsMillis())));
+            requireNonNullElse(change.metricsMillis(), current.metricsMillis()),
+            keepsDocument ? current.document() : change.document()));
   }
 }

@@ -115,12 +115,14 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
     requireBucket(api());
     var endpoint = endpoint(api());
     var caFile = api().connection().caFile();
-    new CliS3Client(endpoint, settings.s3AccessKey(), settings.s3SecretKey().reveal(), caFile)
-        .requireReadable(bucket);
+    var region =
+        new CliS3Client(endpoint, settings.s3AccessKey(), settings.s3SecretKey().reveal(), caFile)
+            .requireReadable(bucket);
     var gigabytes = cacheGb == null ? settings.cacheGb() : cacheGb;
     return serve(
         new RcloneOptions(
             endpoint,
+            region,
             settings.s3AccessKey(),
             settings.s3SecretKey(),
             bucket,

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param caFile the certificates to trust, or null for those of the system
 record RcloneOptions(
     URI endpoint,
+    String region,
     String accessKey,
     Secret secretKey,
     String bucket,
@@ -95,7 +96,7 @@ record RcloneOptions(
     variables.put(PREFIX + "ACCESS_KEY_ID", accessKey);
     variables.put(PREFIX + "SECRET_ACCESS_KEY", secretKey.reveal());
     variables.put(PREFIX + "ENDPOINT", endpoint.toString());
-    variables.put(PREFIX + "REGION", "us-east-1");
+    variables.put(PREFIX + "REGION", region);
     variables.put(PREFIX + "FORCE_PATH_STYLE", "true");
     variables.put(PREFIX + "NO_CHECK_BUCKET", "true");
     return variables;

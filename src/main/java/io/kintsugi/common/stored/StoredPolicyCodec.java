@@ -1,6 +1,7 @@
 package io.kintsugi.common.stored;
 
 import io.kintsugi.catalog.changelog.format.PolicyDocuments.StoredHealPolicy;
+import io.kintsugi.catalog.changelog.format.PolicyDocuments.StoredLifecycleDocument;
 import io.kintsugi.catalog.changelog.format.PolicyDocuments.StoredLockPeriod;
 import io.kintsugi.catalog.changelog.format.PolicyDocuments.StoredObjectLock;
 import io.kintsugi.catalog.changelog.format.PolicyDocuments.StoredPoolConfig;
@@ -21,6 +22,7 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.retention.LifecycleDocument;
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
@@ -91,6 +93,7 @@ public final class StoredPolicyCodec {
   }
 
   public static String encode(RetentionPolicy policy) {
+    var document = policy.document();
     return JsonCodec.encodeToString(
         new StoredRetentionPolicy(
             policy.version(),
@@ -98,7 +101,10 @@ public final class StoredPolicyCodec {
             policy.tasksMillis(),
             policy.alertsMillis(),
             policy.auditMillis(),
-            policy.metricsMillis()));
+            policy.metricsMillis(),
+            document == null
+                ? null
+                : new StoredLifecycleDocument(document.xml(), document.transitionMinimumSize())));
   }
 
   public static String encode(ObjectLockConfiguration lock) {
@@ -171,13 +177,17 @@ public final class StoredPolicyCodec {
 
   public static RetentionPolicy decodeRetentionPolicy(String json) {
     var policy = JsonCodec.decode(json, StoredRetentionPolicy.class);
+    var document = policy.document();
     return new RetentionPolicy(
         policy.version(),
         policy.rules().stream().map(StoredPolicyCodec::fromStored).toList(),
         policy.tasksMillis(),
         policy.alertsMillis(),
         policy.auditMillis(),
-        policy.metricsMillis());
+        policy.metricsMillis(),
+        document == null
+            ? null
+            : new LifecycleDocument(document.xml(), document.transitionMinimumSize()));
   }
 
   public static ObjectLockConfiguration decodeObjectLock(String json) {

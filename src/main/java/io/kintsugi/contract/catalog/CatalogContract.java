@@ -131,7 +131,7 @@ public final class CatalogContract {
   /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
   ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2); in a cluster, one that survives the loss of a
   ///   node. Such a bucket follows the pool.
-  /// @param region the region sent by the client; stored only for GetBucketLocation
+  /// @param region the region sent by the client, which is only recorded
   /// @param documents the initial configuration documents
   public record CreateBucket(
       String name,

@@ -64,6 +64,8 @@ public final class RetentionContract {
 
   /// Changes a bucket's policy, or the global one if `bucket` is null. Null fields keep their
   /// values.
+  ///
+  /// @param document the source of `rules`. Other rules without one discard the stored document.
   public record ChangeRetentionPolicy(
       @Nullable String bucket,
       @Nullable Long expectedVersion,
@@ -71,13 +73,19 @@ public final class RetentionContract {
       @Nullable Long tasksMillis,
       @Nullable Long alertsMillis,
       @Nullable Long auditMillis,
-      @Nullable Long metricsMillis) {
+      @Nullable Long metricsMillis,
+      @Nullable LifecycleDocument document) {
     public ChangeRetentionPolicy {
       rules = rules == null ? null : List.copyOf(rules);
     }
 
     public static ChangeRetentionPolicy ofBucket(String bucket, List<RetentionRule> rules) {
-      return new ChangeRetentionPolicy(bucket, null, rules, null, null, null, null);
+      return ofBucket(bucket, rules, null);
+    }
+
+    public static ChangeRetentionPolicy ofBucket(
+        String bucket, List<RetentionRule> rules, @Nullable LifecycleDocument document) {
+      return new ChangeRetentionPolicy(bucket, null, rules, null, null, null, null, document);
     }
   }
 

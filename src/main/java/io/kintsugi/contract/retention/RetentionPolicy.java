@@ -2,18 +2,21 @@ package io.kintsugi.contract.retention;
 
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// The global retention policy, or that of one bucket. The global rules apply to every bucket that
 /// has no rules of its own. The history periods are meaningful only in the global policy.
 ///
 /// @param version zero until the policy is first changed
+/// @param document the source of the rules, or null unless they were last set through S3
 public record RetentionPolicy(
     long version,
     List<RetentionRule> rules,
     long tasksMillis,
     long alertsMillis,
     long auditMillis,
-    long metricsMillis) {
+    long metricsMillis,
+    @Nullable LifecycleDocument document) {
   public static final RetentionPolicy DEFAULT =
       new RetentionPolicy(
           0,
@@ -21,7 +24,8 @@ public record RetentionPolicy(
           Duration.ofDays(30).toMillis(),
           Duration.ofDays(90).toMillis(),
           Duration.ofDays(400).toMillis(),
-          Duration.ofDays(400).toMillis());
+          Duration.ofDays(400).toMillis(),
+          null);
 
   public RetentionPolicy {
     rules = List.copyOf(rules);

@@ -4,6 +4,7 @@ import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.common.health.ComponentHealth;
 import io.kintsugi.common.health.HealthSurvey;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
+import io.kintsugi.common.health.ReadinessCheck;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -35,7 +36,17 @@ public final class HealthResource {
         RestRoute.get("/status/health", _ -> status()),
         RestRoute.get("/api/v1/health", new AnonymousCheck(env, this::components)),
         RestRoute.get("/livez", _ -> alive()),
-        RestRoute.get("/readyz", new AnonymousCheck(env, _ -> readiness.check())));
+        RestRoute.get(
+            "/readyz",
+            new AnonymousCheck(env, _ -> readiness.check().map(HealthResource::toResponse))));
+  }
+
+  private static RestResponse toResponse(ReadinessCheck.Readiness readiness) {
+    var body = JsonObject.of("status", readiness.status());
+    return readiness.isReady()
+        ? new RestResponse.RawJson(RestResponse.OK, body)
+        : new RestResponse.RawJson(
+            RestResponse.UNAVAILABLE, body.put("reason", readiness.reason()));
   }
 
   private Future<RestResponse> status() {

@@ -93,7 +93,8 @@ public final class RetentionResource {
             body.durationMillis("finished_tasks"),
             body.durationMillis("alerts"),
             body.durationMillis("audit"),
-            body.durationMillis("metrics")));
+            body.durationMillis("metrics"),
+            null));
   }
 
   private static List<RetentionRule> readRules(JsonFieldReader body) {

@@ -1,57 +1,24 @@
 package io.kintsugi.rest.support;
 
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
+import io.kintsugi.common.health.SharedCheck;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import java.time.Duration;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
-/// Lets all anonymous callers of a health check share one run of it, so that their number does not
-/// multiply the load on the database and the other services. Confined to one event loop.
+/// Runs a health check as a [SharedCheck] for anonymous callers, and separately for each other one.
 public final class AnonymousCheck implements Function<RestRequest, Future<RestResponse>> {
-  /// A waiting request stays in memory even if its client has left.
-  static final int MAX_WAITING = 256;
-
-  /// Exceeds the time for which a check waits for a component that hangs.
-  private static final long MAX_AGE_NANOS = Duration.ofSeconds(5).toNanos();
-
-  private final RuntimeEnvironment env;
   private final Function<RestRequest, Future<RestResponse>> check;
-  private @Nullable Future<RestResponse> latest;
-  private @Nullable Future<RestResponse> previous;
-  private long previousNanos;
-  private int waiting;
+  private final SharedCheck<RestResponse> shared;
 
   public AnonymousCheck(RuntimeEnvironment env, Function<RestRequest, Future<RestResponse>> check) {
-    this.env = env;
     this.check = check;
+    shared = new SharedCheck<>(env);
   }
 
   @Override
   public Future<RestResponse> apply(RestRequest request) {
-    if (request.principal() != null) {
-      return check.apply(request);
-    }
-    if (latest == null || latest.isComplete()) {
-      var started = check.apply(request);
-      latest = started;
-      waiting = 1;
-      return started.onComplete(_ -> {
-        previous = started;
-        previousNanos = env.nanos();
-      });
-    }
-    if (waiting < MAX_WAITING) {
-      waiting++;
-      return latest;
-    }
-    // A flood must not make the probes of a load balancer fail.
-    return previous != null && env.nanos() - previousNanos < MAX_AGE_NANOS
-        ? previous
-        : Future.failedFuture(
-            KintsugiException.of(
-                FailureCode.UNAVAILABLE, "Too many health checks are waiting. Retry later."));
+    return request.principal() == null
+        ? shared.run(() -> check.apply(request))
+        : check.apply(request);
   }
 }

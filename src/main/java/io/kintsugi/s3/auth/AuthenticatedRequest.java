@@ -2,6 +2,7 @@ package io.kintsugi.s3.auth;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.s3.protocol.RequestOptionNormalizer;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -18,11 +19,13 @@ public record AuthenticatedRequest(
     PayloadSigningMode payload,
     @Nullable ChunkSigner signer) {
   /// Verifies the signature without reading the body. Throws [S3GatewayException] if it is invalid.
+  ///
+  /// @param region the region that the request must be signed for, or null for any
   public static AuthenticatedRequest authenticate(
       S3RequestHead head,
       SigV4Signature signature,
       S3Credentials credentials,
-      String region,
+      @Nullable String region,
       Instant now) {
     if (!Digests.constantTimeEquals(credentials.accessKey(), signature.accessKey())) {
       throw invalidAccessKey(signature.accessKey());
@@ -39,6 +42,11 @@ public record AuthenticatedRequest(
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
             ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())
             : null);
+  }
+
+  public AuthenticatedRequest withNormalizedOptions() {
+    return new AuthenticatedRequest(
+        principal, RequestOptionNormalizer.normalize(head), payload, signer);
   }
 
   public static AuthenticatedRequest anonymous(S3RequestHead head) {

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.auth;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -39,7 +40,7 @@ public sealed interface PayloadSigningMode {
     if (text == null && presigned) {
       text = head.param("X-Amz-Content-Sha256");
     }
-    return text == null ? defaultMode(presigned) : parse(text);
+    return text == null ? defaultMode(head, presigned) : parse(text);
   }
 
   /// Returns the mode of a request that has no Version 4 signature to chain chunk signatures to.
@@ -53,9 +54,14 @@ public sealed interface PayloadSigningMode {
     return mode;
   }
 
-  private static PayloadSigningMode defaultMode(boolean presigned) {
+  /// Generic signers, such as that of curl, hash an empty body without sending the header.
+  private static PayloadSigningMode defaultMode(S3RequestHead head, boolean presigned) {
     if (presigned) {
       return new Unsigned();
+    }
+    if (head.header("transfer-encoding") == null
+        && head.headers().getOrDefault("content-length", "0").equals("0")) {
+      return new Hashed(Digests.EMPTY_SHA256);
     }
     throw S3GatewayException.of(
         S3ErrorCode.INVALID_REQUEST,

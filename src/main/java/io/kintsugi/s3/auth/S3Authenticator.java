@@ -3,6 +3,7 @@ package io.kintsugi.s3.auth;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.auth.FailedLoginThrottle.Attempt;
@@ -17,14 +18,14 @@ public final class S3Authenticator {
   private final S3KeyResolver keys;
   private final FailedLoginThrottle throttle;
   private final InstantSource clock;
-  private final String region;
+  private final S3Region region;
   private final boolean acceptsSignatureV2;
 
   public S3Authenticator(
       S3KeyResolver keys,
       FailedLoginThrottle throttle,
       InstantSource clock,
-      String region,
+      S3Region region,
       boolean acceptsSignatureV2) {
     this.keys = keys;
     this.throttle = throttle;
@@ -56,7 +57,11 @@ public final class S3Authenticator {
         signature.accessKey(),
         credentials ->
             AuthenticatedRequest.authenticate(
-                head, signature, credentials, region, clock.instant()));
+                head,
+                signature,
+                credentials,
+                region.requiredFor(head, hostBucket),
+                clock.instant()));
   }
 
   /// Verifies the signature of a form's policy. The caller must check the policy itself.
@@ -76,7 +81,7 @@ public final class S3Authenticator {
         attempt,
         signature.accessKey(),
         credentials -> {
-          signature.verify(credentials, region);
+          signature.verify(credentials);
           return new AuthenticatedRequest(
               credentials.principalAt(clock.instant()),
               head,
@@ -128,7 +133,7 @@ public final class S3Authenticator {
   }
 
   /// An incomplete signature also counts, so that it is reported instead of being ignored.
-  private static boolean isSigned(S3RequestHead head) {
+  public static boolean isSigned(S3RequestHead head) {
     var authorization = head.header("authorization");
     return (authorization != null && !authorization.isEmpty())
         || SigV4Signature.isPresigned(head)

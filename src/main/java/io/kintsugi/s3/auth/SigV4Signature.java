@@ -6,6 +6,7 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Parses and verifies an AWS Signature Version 4 from the `Authorization` header or a presigned
 /// URL.
@@ -173,6 +175,9 @@ public record SigV4Signature(
     if (!parts[n - 2].equals("s3")) {
       throw malformed(presigned, "the service in the credential must be s3");
     }
+    if (parts[n - 3].length() > S3Region.MAX_LENGTH) {
+      throw malformed(presigned, "the region in the credential is too long");
+    }
     var names = new LinkedHashSet<String>();
     for (var name : signedHeaders.split(";", -1)) {
       // Each repetition would copy the header's value into the canonical request.
@@ -224,9 +229,10 @@ public record SigV4Signature(
     return S3GatewayException.of(code, code.defaultMessage() + " Reason: " + reason + ".");
   }
 
-  /// Rejects other regions. The error names the expected one so that clients can retry.
-  void checkRegion(String expectedRegion) {
-    if (!region.equals(expectedRegion)) {
+  /// Rejects other regions, if one is expected. The error names the expected one so that clients
+  /// can retry.
+  void checkRegion(@Nullable String expectedRegion) {
+    if (expectedRegion != null && !region.equals(expectedRegion)) {
       var code =
           presigned
               ? S3ErrorCode.AUTHORIZATION_QUERY_PARAMETERS
@@ -334,12 +340,20 @@ public record SigV4Signature(
         "AWS authentication requires a valid Date or x-amz-date header.");
   }
 
+  /// The AWS SDK for JavaScript puts the checksum of an empty body into the URL of an upload whose
+  /// content it does not know.
+  private static boolean isPlaceholderChecksum(String name, String value) {
+    return name.equals("x-amz-checksum-crc32") && value.equals("AAAAAA==");
+  }
+
   /// Returns a copy that includes the headers from a presigned URL's query.
   static S3RequestHead withQueryHeaders(S3RequestHead head) {
     var merged = new LinkedHashMap<>(head.headers());
     for (var param : head.params()) {
       var name = param.name().toLowerCase(Locale.ROOT);
-      if (name.startsWith("x-amz-") && !SIGNATURE_PARAMS.contains(name)) {
+      if (name.startsWith("x-amz-")
+          && !SIGNATURE_PARAMS.contains(name)
+          && !isPlaceholderChecksum(name, param.value())) {
         merged.putIfAbsent(name, param.value());
       }
     }

@@ -147,7 +147,7 @@ public final class AclCodec {
       var root = XmlElement.parse(document, ROOT).allowOnly("Owner", "AccessControlList");
       var ownerElement = root.child("Owner");
       var ownerId = ownerElement == null ? null : ownerElement.childText("ID");
-      if (ownerId != null && !ownerId.strip().equals(owner)) {
+      if (ownerId != null && !ownerId.isBlank() && !ownerId.strip().equals(owner)) {
         throw S3GatewayException.of(
             S3ErrorCode.ACCESS_DENIED, "The owner cannot be changed by an ACL.");
       }

@@ -19,8 +19,33 @@ public record CorsConfiguration(List<CorsRule> rules) {
   private static final int MAX_RULES = 100;
   private static final int MAX_ID_LENGTH = 255;
 
+  /// Browsers honor the wildcard only if the request has no credentials.
+  private static final List<String> EXPOSED_HEADERS =
+      List.of(
+          "ETag",
+          "Accept-Ranges",
+          "Content-Range",
+          "Content-Disposition",
+          "Content-Encoding",
+          "Location",
+          "x-amz-request-id",
+          "x-amz-version-id",
+          "*");
+
   public CorsConfiguration {
     rules = List.copyOf(rules);
+  }
+
+  /// Returns a configuration that allows the origins every request. Each has its own rule, because
+  /// a rule that includes `*` does not allow credentials.
+  static CorsConfiguration allowing(List<String> origins) {
+    var methods = METHODS.stream().sorted().toList();
+    var anyHeader = List.of(CorsPattern.ofHeader("*"));
+    return new CorsConfiguration(
+        origins.stream()
+            .map(origin -> List.of(CorsPattern.ofOrigin(origin)))
+            .map(pattern -> new CorsRule(null, pattern, methods, anyHeader, EXPOSED_HEADERS, null))
+            .toList());
   }
 
   static CorsConfiguration parse(String document) {

@@ -13,6 +13,7 @@ import io.vertx.core.Future;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -32,10 +33,14 @@ public final class CorsFilter {
   private static final int MAX_ORIGIN_LENGTH = 512;
 
   private final BucketDocumentCache documents;
+  private final CorsConfiguration defaults;
   private final boolean developmentSecret;
 
-  public CorsFilter(BucketDocumentCache documents, boolean developmentSecret) {
+  /// @param defaultOrigins the origins that are allowed wherever no bucket's own rules apply
+  public CorsFilter(
+      BucketDocumentCache documents, List<String> defaultOrigins, boolean developmentSecret) {
     this.documents = documents;
+    defaults = CorsConfiguration.allowing(defaultOrigins);
     this.developmentSecret = developmentSecret;
   }
 
@@ -64,7 +69,7 @@ public final class CorsFilter {
     }
     return load(head, hostBucket)
         .map(loaded ->
-            findRule(loaded, origin, method, headers)
+            findRule(rulesOf(loaded), origin, method, headers)
                 .orElseThrow(() -> S3GatewayException.of(S3ErrorCode.ACCESS_FORBIDDEN)))
         .onSuccess(rule -> exchange.respond(200, rule.responseHeaders(origin, headers)))
         .mapEmpty();
@@ -82,17 +87,15 @@ public final class CorsFilter {
       return Future.succeededFuture();
     }
     return load(head, hostBucket)
-        .map(loaded -> loaded.isAvailable() ? loaded : BucketDocuments.NONE)
-        .map(loaded -> {
+        // The rules that could not be loaded may be stricter than the defaults.
+        .map(loaded -> loaded.isAvailable() ? rulesOf(loaded) : List.<CorsRule>of())
+        .map(rules -> {
           if (isRestricted(exchange)
-              && findRule(loaded, origin, head.method(), List.of()).isEmpty()) {
+              && findRule(rules, origin, head.method(), List.of()).isEmpty()) {
             throw DevelopmentOriginPolicy.noMatchingRule();
           }
           return findRule(
-              loaded,
-              origin,
-              head.headers().getOrDefault(REQUEST_METHOD, head.method()),
-              List.of());
+              rules, origin, head.headers().getOrDefault(REQUEST_METHOD, head.method()), List.of());
         })
         .map(rule -> {
           rule.ifPresent(found ->
@@ -117,13 +120,16 @@ public final class CorsFilter {
     return bucket == null ? Future.succeededFuture(BucketDocuments.NONE) : documents.get(bucket);
   }
 
+  private List<CorsRule> rulesOf(BucketDocuments bucket) {
+    return Objects.requireNonNullElse(CorsHandlers.configurationOf(bucket), defaults).rules();
+  }
+
   private Optional<CorsRule> findRule(
-      BucketDocuments bucket, String origin, String method, List<String> headers) {
-    var configuration = CorsHandlers.configurationOf(bucket);
-    if (configuration == null || origin.length() > MAX_ORIGIN_LENGTH) {
+      List<CorsRule> rules, String origin, String method, List<String> headers) {
+    if (origin.length() > MAX_ORIGIN_LENGTH) {
       return Optional.empty();
     }
-    return configuration.rules().stream()
+    return rules.stream()
         .filter(rule -> rule.matches(origin, method, headers))
         .filter(rule -> !developmentSecret || DevelopmentOriginPolicy.trusts(rule, origin))
         .findFirst();

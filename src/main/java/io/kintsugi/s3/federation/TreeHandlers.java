@@ -13,17 +13,17 @@ import io.kintsugi.s3.protocol.ObjectLockFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
-import java.util.Map;
 
 /// Routes S3 operations on trees. These buckets have no versions or tags, and are read-only unless
 /// their tree allows writes.
 public final class TreeHandlers {
   private final RuntimeEnvironment env;
-  private final String region;
+  private final S3Region region;
   private final GetHandlers getHandlers;
   private final ListHandlers listHandlers;
   private final ObjectAclHandlers aclHandlers;
@@ -33,7 +33,7 @@ public final class TreeHandlers {
 
   public TreeHandlers(
       RuntimeEnvironment env,
-      String region,
+      S3Region region,
       TreeWriteHandlers writeHandlers,
       TreeCopyHandlers copyHandlers,
       TreeMultipartHandlers multipartHandlers) {
@@ -51,13 +51,10 @@ public final class TreeHandlers {
     rejectTagsAndLocks(context.head());
     return switch (operation) {
       case S3Operation.HeadBucket(var bucket) ->
-          findTree(bucket)
-              .onSuccess(
-                  _ -> context.exchange().respond(200, Map.of("x-amz-bucket-region", region)))
-              .mapEmpty();
+          findTree(bucket).onSuccess(_ -> BucketHandlers.respondToHead(context, region)).mapEmpty();
       case S3Operation.GetBucketLocation(var bucket) ->
           findTree(bucket)
-              .onSuccess(_ -> context.exchange().respond(200, BucketHandlers.locationXml(region)))
+              .onSuccess(_ -> BucketHandlers.respondWithLocation(context, region))
               .mapEmpty();
       case S3Operation.GetBucketVersioning(var bucket) ->
           findTree(bucket)

@@ -7,6 +7,7 @@ import io.kintsugi.contract.TreeWriteContract.DeletedEntries;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -20,8 +21,11 @@ import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.XmlRequestParser.DeleteRequest;
+import io.kintsugi.s3.protocol.XmlRequestParser.RejectedEntry;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -93,11 +97,11 @@ public final class TreeWriteHandlers {
 
   Future<Void> deleteMany(S3RequestContext context, String bucket) {
     return DeleteHandlers.readDeleteRequest(env, context, bucket)
+        .map(TreeWriteHandlers::rejectVersions)
         .compose(document -> {
           var entries = new LinkedHashMap<String, DeleteEntry>();
           var versionIds = new HashMap<String, @Nullable String>();
           for (var key : document.keys()) {
-            TreeObjectSource.requireNoVersion(key.versionId());
             versionIds.putIfAbsent(key.key(), key.versionId());
             entries.putIfAbsent(key.key(), new DeleteEntry(key.key(), key.condition()));
           }
@@ -107,10 +111,24 @@ public final class TreeWriteHandlers {
                       .exchange()
                       .respond(
                           200,
-                          DeleteHandlers.addDenied(
+                          DeleteHandlers.addRejected(
                               toXml(deleted, versionIds, document.quiet()), document)));
         })
         .mapEmpty();
+  }
+
+  private static DeleteRequest rejectVersions(DeleteRequest document) {
+    var keys = new ArrayList<DeleteKey>();
+    var rejected = new ArrayList<>(document.rejected());
+    for (var key : document.keys()) {
+      try {
+        TreeObjectSource.requireNoVersion(key.versionId());
+        keys.add(key);
+      } catch (S3GatewayException e) {
+        rejected.add(new RejectedEntry(key.key(), key.versionId(), e));
+      }
+    }
+    return new DeleteRequest(keys, document.quiet(), rejected);
   }
 
   private Future<DeletedEntries> delete(String bucket, List<DeleteEntry> entries) {

@@ -22,9 +22,14 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.DecodeException;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /// Handles the policy, ACL, public access block and ownership controls of buckets and trees.
@@ -58,8 +63,11 @@ public final class BucketAccessHandlers {
                   context,
                   ObjectAclHandlers.MAX_DOCUMENT_BYTES,
                   true,
-                  body -> validatePolicy(bucket, body, rules))
-              .compose(text -> documents.put(bucket, BucketDocumentKind.POLICY, text))
+                  body -> hasNoStatements(body) ? "" : validatePolicy(bucket, body, rules))
+              .compose(text ->
+                  text.isEmpty()
+                      ? documents.remove(bucket, BucketDocumentKind.POLICY)
+                      : documents.put(bucket, BucketDocumentKind.POLICY, text))
               .onSuccess(_ -> context.exchange().respond(204));
       case S3Operation.DeleteBucketPolicy _ -> remove(context, bucket, BucketDocumentKind.POLICY);
       case S3Operation.GetBucketPolicyStatus _ ->
@@ -120,6 +128,17 @@ public final class BucketAccessHandlers {
     return new AclValidator(env, context.authenticated().principal())
         .validate(rules, acl, owner)
         .map(initial);
+  }
+
+  /// Clients of MinIO make a bucket private with an empty list of statements.
+  private static boolean hasNoStatements(byte[] body) {
+    try {
+      var policy = new JsonObject(Buffer.buffer(body));
+      return new JsonArray().equals(policy.getValue("Statement"))
+          && Set.of("Version", "Id", "Statement").containsAll(policy.fieldNames());
+    } catch (DecodeException _) {
+      return false;
+    }
   }
 
   private static String validatePolicy(String bucket, byte[] body, BucketAccessRules rules) {

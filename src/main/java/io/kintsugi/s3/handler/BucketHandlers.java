@@ -22,6 +22,8 @@ import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.S3Region;
+import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
@@ -32,15 +34,16 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles creating, listing and deleting buckets, and queries for their configuration.
 public final class BucketHandlers {
+  public static final String REGION_HEADER = "x-amz-bucket-region";
+
   private static final int MAX_DOCUMENT_BYTES = 64 * 1024;
-  private static final String DEFAULT_REGION = "us-east-1";
 
   private final RuntimeEnvironment env;
-  private final String region;
+  private final S3Region region;
   private final FederatedBucketCache federatedBuckets;
 
   public BucketHandlers(
-      RuntimeEnvironment env, String region, FederatedBucketCache federatedBuckets) {
+      RuntimeEnvironment env, S3Region region, FederatedBucketCache federatedBuckets) {
     this.env = env;
     this.region = region;
     this.federatedBuckets = federatedBuckets;
@@ -63,7 +66,9 @@ public final class BucketHandlers {
             }
           }
           context.exchange().access().retainListedBuckets(creationTimes.keySet());
-          context.exchange().respond(200, query.write(xml, creationTimes, region));
+          context
+              .exchange()
+              .respond(200, query.write(xml, creationTimes, region.reportedTo(context.head())));
           return Future.succeededFuture();
         });
   }
@@ -81,7 +86,7 @@ public final class BucketHandlers {
                                 create.bucket(),
                                 null,
                                 null,
-                                parseLocation(document),
+                                parseLocation(context.head(), document),
                                 initialDocuments(
                                     context, create.bucket(), document, accessDocuments)))))
         .transform(created -> {
@@ -106,7 +111,7 @@ public final class BucketHandlers {
   /// In `us-east-1`, S3 reports success to the owner and resets the ACL. This succeeds only if
   /// there is nothing to reset or apply, and otherwise throws BucketAlreadyOwnedByYou.
   public static void respondToRepeatedCreate(
-      S3RequestContext context, String bucket, String region) {
+      S3RequestContext context, String bucket, S3Region region) {
     var user = context.authenticated().principal().user();
     var rules = context.exchange().access().rules();
     var privateAcl = AccessControlList.ownerOnly(user);
@@ -120,7 +125,9 @@ public final class BucketHandlers {
             && !enablesObjectLock(context)
             && head.header("transfer-encoding") == null
             && head.headers().getOrDefault("content-length", "0").equals("0");
-    if (!region.equals(DEFAULT_REGION) || !context.documents().exists() || !changesNothing) {
+    if (!region.reportedTo(head).equals(S3Region.DEFAULT)
+        || !context.documents().exists()
+        || !changesNothing) {
       throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
     }
     respondCreated(context, bucket);
@@ -155,15 +162,15 @@ public final class BucketHandlers {
     return documents;
   }
 
-  private @Nullable String parseLocation(byte[] document) {
+  private @Nullable String parseLocation(S3RequestHead head, byte[] document) {
     var location = XmlRequestParser.parseLocation(document);
-    if (location != null && !location.equals(region)) {
+    if (location != null && !region.accepts(location)) {
       throw S3GatewayException.of(
           S3ErrorCode.ILLEGAL_LOCATION_CONSTRAINT,
           "The "
               + location
               + " location constraint is incompatible with the region "
-              + region
+              + region.reportedTo(head)
               + " of this endpoint.");
     }
     return location;
@@ -188,20 +195,21 @@ public final class BucketHandlers {
   }
 
   public Future<Void> head(S3RequestContext context, String bucket) {
-    return find(bucket)
-        .onSuccess(_ -> context.exchange().respond(200, Map.of("x-amz-bucket-region", region)))
-        .mapEmpty();
+    return find(bucket).onSuccess(_ -> respondToHead(context, region)).mapEmpty();
   }
 
   public Future<Void> getLocation(S3RequestContext context, String bucket) {
-    return find(bucket)
-        .onSuccess(_ -> context.exchange().respond(200, locationXml(region)))
-        .mapEmpty();
+    return find(bucket).onSuccess(_ -> respondWithLocation(context, region)).mapEmpty();
   }
 
-  public static XmlWriter locationXml(String region) {
+  public static void respondToHead(S3RequestContext context, S3Region region) {
+    context.exchange().respond(200, Map.of(REGION_HEADER, region.reportedTo(context.head())));
+  }
+
+  public static void respondWithLocation(S3RequestContext context, S3Region region) {
+    var name = region.reportedTo(context.head());
     var xml = XmlWriter.document("LocationConstraint");
-    return region.equals(DEFAULT_REGION) ? xml : xml.text(region);
+    context.exchange().respond(200, name.equals(S3Region.DEFAULT) ? xml : xml.text(name));
   }
 
   public Future<Void> delete(S3RequestContext context, String bucket) {

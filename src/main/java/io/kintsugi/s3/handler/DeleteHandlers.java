@@ -75,7 +75,7 @@ public final class DeleteHandlers {
                 .onSuccess(deleted ->
                     context
                         .exchange()
-                        .respond(200, addDenied(toXml(deleted, document.quiet()), document))))
+                        .respond(200, addRejected(toXml(deleted, document.quiet()), document))))
         .mapEmpty();
   }
 
@@ -157,7 +157,7 @@ public final class DeleteHandlers {
     var access = context.exchange().access();
     access.expectEntries(document.keys().size());
     var allowed = new ArrayList<CatalogContract.DeleteKey>();
-    var denied = new ArrayList<CatalogContract.DeleteKey>();
+    var rejected = new ArrayList<>(document.rejected());
     for (var key : document.keys()) {
       context.exchange().requireConnected();
       var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
@@ -169,20 +169,22 @@ public final class DeleteHandlers {
       if (permitted) {
         allowed.add(withBypass(context, bucket, key));
       } else {
-        denied.add(key);
+        rejected.add(
+            new XmlRequestParser.RejectedEntry(
+                key.key(), key.versionId(), S3GatewayException.of(S3ErrorCode.ACCESS_DENIED)));
       }
     }
-    return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), denied);
+    return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), rejected);
   }
 
-  /// Adds an error to a `DeleteResult` for each key that the caller may not delete.
-  public static XmlWriter addDenied(XmlWriter xml, XmlRequestParser.DeleteRequest document) {
-    for (var key : document.denied()) {
+  /// Adds an error to a `DeleteResult` for each entry that was not attempted.
+  public static XmlWriter addRejected(XmlWriter xml, XmlRequestParser.DeleteRequest document) {
+    for (var entry : document.rejected()) {
       xml.open("Error")
-          .put("Key", key.key())
-          .put("VersionId", key.versionId())
-          .put("Code", S3ErrorCode.ACCESS_DENIED.wireName())
-          .put("Message", S3ErrorCode.ACCESS_DENIED.defaultMessage())
+          .put("Key", entry.key())
+          .put("VersionId", entry.versionId())
+          .put("Code", entry.error().code().wireName())
+          .put("Message", entry.error().text())
           .close();
     }
     return xml;

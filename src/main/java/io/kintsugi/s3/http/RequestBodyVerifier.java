@@ -191,12 +191,6 @@ public final class RequestBodyVerifier {
     if (inHeader != null) {
       return new DeclaredChecksum(inHeader.algorithm(), inHeader.value(), false);
     }
-    if (head.header("x-amz-sdk-checksum-algorithm") != null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
-          "x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or"
-              + " x-amz-trailer headers were found.");
-    }
     return null;
   }
 }

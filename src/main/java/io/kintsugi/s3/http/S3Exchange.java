@@ -65,6 +65,7 @@ public final class S3Exchange {
   private boolean continueSent;
   private boolean responseStarted;
   private boolean keepAliveStarted;
+  private boolean measured = true;
   private Supplier<Future<?>> reauthorization = Future::succeededFuture;
 
   /// Also read by the compute pool.
@@ -254,7 +255,15 @@ public final class S3Exchange {
     }
   }
 
+  /// Keeps a health probe out of the rates of S3 requests and errors.
+  public void excludeFromMetrics() {
+    measured = false;
+  }
+
   private void recordMetrics() {
+    if (!measured) {
+      return;
+    }
     int sentStatus = responseStarted ? response().getStatusCode() : CLIENT_CLOSED_STATUS;
     int status = lateErrorStatus == 0 ? sentStatus : lateErrorStatus;
     metrics.recordRequest(operation, request.method().name(), status, env.nanos() - startNanos);

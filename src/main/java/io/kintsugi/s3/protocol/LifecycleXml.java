@@ -8,8 +8,10 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -27,23 +29,66 @@ public final class LifecycleXml {
   private static final String SMALLER = "ObjectSizeLessThan";
   private static final String KEEP = "NewerNoncurrentVersions";
 
+  /// Part of a configuration that was read from MinIO.
+  private static final String MINIO_TIMESTAMP = "ExpiryUpdatedAt";
+
+  /// The shortest age that a rule can have.
+  private static final long AT_ONCE_MILLIS = 1_000;
+
   /// Fits 1,000 rules with ten tags each.
   private static final int MAX_ELEMENTS = 50_000;
 
   private LifecycleXml() {}
 
-  public static List<RetentionRule> parse(byte[] document) {
+  /// A configuration as rules, and as the XML to return for them.
+  ///
+  /// @param xml the elements as they were sent, with an ID for every rule
+  public record Parsed(List<RetentionRule> rules, String xml) {
+    public Parsed {
+      rules = List.copyOf(rules);
+    }
+  }
+
+  public static Parsed parse(byte[] document) {
     var rules = new ArrayList<RetentionRule>();
+    var xml = XmlWriter.document(ROOT);
     for (var element : children(XmlElement.parse(document, ROOT, MAX_ELEMENTS))) {
-      if (!element.name().equals("Rule")) {
+      if (element.name().equals("Rule")) {
+        var rule = parseRule(element, "rule-" + (rules.size() + 1));
+        rules.add(rule);
+        xml.open("Rule").put("ID", rule.id());
+        element.children().stream()
+            .filter(child -> !child.name().equals("ID"))
+            .forEach(child -> copy(child, xml));
+        xml.close();
+      } else if (!element.name().equals(MINIO_TIMESTAMP)) {
         throw unsupported(element);
       }
-      rules.add(parseRule(element, "rule-" + (rules.size() + 1)));
     }
     if (rules.isEmpty()) {
       throw malformed("A lifecycle configuration needs at least one Rule.");
     }
-    return rules;
+    return new Parsed(rules, xml.body());
+  }
+
+  /// Returns the response for the XML of a [Parsed] configuration.
+  public static XmlWriter copy(String stored) {
+    var xml = XmlWriter.document(ROOT);
+    XmlElement.parseStored(stored, ROOT).children().forEach(rule -> copy(rule, xml));
+    return xml;
+  }
+
+  /// Writes values as the parser has understood them, because clients may be stricter.
+  private static void copy(XmlElement element, XmlWriter xml) {
+    var text =
+        switch (element.name()) {
+          case "Prefix", "ID", "Key", "Value" -> element.text();
+          case MARKER -> Boolean.toString(parseFlag(element));
+          default -> element.text().strip();
+        };
+    xml.open(element.name()).text(text);
+    element.children().forEach(child -> copy(child, xml));
+    xml.close();
   }
 
   /// Ages that were set through the REST API are rounded up to whole days.
@@ -117,38 +162,51 @@ public final class LifecycleXml {
     var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);
     var abort = fields(rule.get(ABORT), "DaysAfterInitiation");
     var id = text(rule.get("ID"));
-    var keep = noncurrent.get(KEEP);
+    int keep = parseCount(noncurrent.get(KEEP));
     if (expiration.containsKey("Days") && expiration.containsKey("Date")) {
       throw malformed("An Expiration has either Days or a Date.");
     }
     var conditions = findConditions(rule);
+    boolean removesMarkers = parseFlag(expiration.get(MARKER));
+    // Terraform sends an Expiration that expires nothing if a rule has no other action.
+    boolean idle =
+        rule.containsKey("Expiration")
+            && Set.of(MARKER).containsAll(expiration.keySet())
+            && !removesMarkers
+            && noncurrent.isEmpty()
+            && abort.isEmpty();
     return new RetentionRule(
         id.isEmpty() ? defaultId : id,
-        choice("Status", text(rule.get("Status")), "Enabled", "Disabled"),
+        choice("Status", text(rule.get("Status")), "Enabled", "Disabled") && !idle,
         text(single(conditions, "Prefix")),
         parseDays(expiration.get("Days")),
-        parseDays(noncurrent.get("NoncurrentDays")),
-        keep == null ? 0 : parsePositive(keep),
-        expiration.containsKey(MARKER)
-            && choice(MARKER, text(expiration.get(MARKER)), "true", "false"),
+        parseNoncurrentAge(noncurrent.get("NoncurrentDays"), keep),
+        keep,
+        removesMarkers,
         parseDays(abort.get("DaysAfterInitiation")),
         new RetentionFilter(
             parseTags(conditions),
             parseSize(single(conditions, LARGER)),
             parseSize(single(conditions, SMALLER))),
         parseDate(expiration.get("Date")),
-        rule.containsKey("Prefix"));
+        rule.containsKey("Prefix") && !rule.containsKey("Filter"));
+  }
+
+  /// As in MinIO, a number of versions to keep needs no age.
+  private static @Nullable Long parseNoncurrentAge(@Nullable XmlElement days, int keep) {
+    return keep > 0 && parseCount(days) == 0 ? Long.valueOf(AT_ONCE_MILLIS) : parseDays(days);
+  }
+
+  private static int parseCount(@Nullable XmlElement element) {
+    return element == null || text(element).strip().matches("0?") ? 0 : parsePositive(element);
   }
 
   /// Returns the elements that select objects, all of which must match.
   private static List<XmlElement> findConditions(Map<String, XmlElement> rule) {
     var prefix = rule.get("Prefix");
     var filter = rule.get("Filter");
-    if (prefix != null && filter == null) {
-      return List.of(prefix);
-    }
-    if (prefix != null || filter == null) {
-      throw malformed("A Rule needs either a Filter or a Prefix.");
+    if (filter == null) {
+      return prefix == null ? List.of() : List.of(prefix);
     }
     var conditions = children(filter);
     if (conditions.size() > 1) {
@@ -161,7 +219,13 @@ public final class LifecycleXml {
         throw unsupported(condition);
       }
     }
-    return conditions;
+    if (prefix == null) {
+      return conditions;
+    }
+    if (single(conditions, "Prefix") != null) {
+      throw malformed("A Rule has its Prefix either inside or outside the Filter.");
+    }
+    return Stream.concat(conditions.stream(), Stream.of(prefix)).toList();
   }
 
   private static @Nullable XmlElement single(List<XmlElement> elements, String name) {
@@ -211,6 +275,11 @@ public final class LifecycleXml {
           S3ErrorCode.INVALID_ARGUMENT, "Date must be an ISO 8601 time at midnight UTC.");
     }
     return date;
+  }
+
+  private static boolean parseFlag(@Nullable XmlElement marker) {
+    var text = text(marker).toLowerCase(Locale.ROOT);
+    return !text.isBlank() && choice(MARKER, text, "true", "false");
   }
 
   private static boolean choice(String name, String value, String yes, String no) {

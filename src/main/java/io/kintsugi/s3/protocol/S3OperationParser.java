@@ -348,7 +348,7 @@ public final class S3OperationParser {
     if (encoding == null || encoding.isEmpty()) {
       return false;
     }
-    if (!encoding.equals("url")) {
+    if (!encoding.equalsIgnoreCase("url")) {
       throw S3GatewayException.invalidArgument(
           "Invalid Encoding Method specified in Request.", "encoding-type", encoding);
     }

@@ -4,6 +4,7 @@ import io.kintsugi.core.Pure;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
@@ -55,7 +56,8 @@ public final class TagSet {
   }
 
   public static Map<String, String> fromXml(XmlElement tagging, int maxTags) {
-    return parseTags(tagging.allowOnly("TagSet").requiredChild("TagSet"), maxTags);
+    var tags = tagging.allowOnly("TagSet").child("TagSet");
+    return tags == null ? Map.of() : parseTags(tags, maxTags);
   }
 
   /// Returns the tags in the body of a CreateBucket request, which may be empty.
@@ -68,8 +70,8 @@ public final class TagSet {
   private static Map<String, String> parseTags(XmlElement parent, int maxTags) {
     var tags = new TreeMap<String, String>();
     for (var tag : parent.allowOnly("Tag").children()) {
-      if (tags.put(tag.allowOnly("Key", "Value").requiredText("Key"), tag.requiredText("Value"))
-          != null) {
+      var value = Objects.requireNonNullElse(tag.allowOnly("Key", "Value").childText("Value"), "");
+      if (tags.put(tag.requiredText("Key"), value) != null) {
         throw invalidTag("Cannot provide multiple tags with the same key.");
       }
     }

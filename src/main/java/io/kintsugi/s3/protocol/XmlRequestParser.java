@@ -25,18 +25,17 @@ public final class XmlRequestParser {
 
   /// The body of DeleteObjects.
   ///
-  /// @param denied the keys that the caller may not delete, which are not among `keys`
+  /// @param rejected the entries that fail without being attempted, which are not among `keys`
   public record DeleteRequest(
-      List<CatalogContract.DeleteKey> keys, boolean quiet, List<CatalogContract.DeleteKey> denied) {
+      List<CatalogContract.DeleteKey> keys, boolean quiet, List<RejectedEntry> rejected) {
     public DeleteRequest {
       keys = List.copyOf(keys);
-      denied = List.copyOf(denied);
-    }
-
-    public DeleteRequest(List<CatalogContract.DeleteKey> keys, boolean quiet) {
-      this(keys, quiet, List.of());
+      rejected = List.copyOf(rejected);
     }
   }
+
+  /// An entry of DeleteObjects that is invalid or not allowed.
+  public record RejectedEntry(String key, @Nullable String versionId, S3GatewayException error) {}
 
   private XmlRequestParser() {}
 
@@ -60,8 +59,8 @@ public final class XmlRequestParser {
   /// Returns the requested versioning status, `Enabled` or `Suspended`.
   public static String parseVersioning(byte[] document) {
     var root = new RootElement("VersioningConfiguration", document, MAX_SETTINGS_ELEMENTS);
-    var mfaDelete = root.values.get("MfaDelete");
-    if (mfaDelete != null && !mfaDelete.strip().equals("Disabled")) {
+    var mfaDelete = root.values.getOrDefault("MfaDelete", "").strip();
+    if (!mfaDelete.isEmpty() && !mfaDelete.equalsIgnoreCase("Disabled")) {
       throw mfaDeleteUnsupported();
     }
     var status = root.values.get("Status");
@@ -81,24 +80,38 @@ public final class XmlRequestParser {
   public static DeleteRequest parseDelete(byte[] document) {
     var root = new RootElement("Delete", document, MAX_KEYS * MAX_ELEMENTS_PER_ENTRY);
     var keys = new ArrayList<CatalogContract.DeleteKey>();
-    for (var object : root.children("Object")) {
-      var key = object.get("Key");
-      if (key == null || key.isEmpty()) {
-        throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
-      }
-      var condition =
-          DeletePreconditions.parse(
-              object.get("ETag"), object.get("Size"), object.get("LastModifiedTime"));
-      keys.add(
-          new CatalogContract.DeleteKey(
-              S3NameValidator.validateKey(key),
-              S3OperationParser.parseVersionId(object.get("VersionId")),
-              condition));
-    }
-    if (keys.isEmpty() || keys.size() > MAX_KEYS) {
+    var rejected = new ArrayList<RejectedEntry>();
+    var objects = root.children("Object");
+    if (objects.isEmpty() || objects.size() > MAX_KEYS) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
     }
-    return new DeleteRequest(keys, "true".equals(root.values.get("Quiet")));
+    for (var object : objects) {
+      var key = object.getOrDefault("Key", "");
+      var versionId = object.get("VersionId");
+      try {
+        if (key.isEmpty()) {
+          throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "The key must not be empty.");
+        }
+        keys.add(
+            new CatalogContract.DeleteKey(
+                S3NameValidator.validateKey(key),
+                parseDeletedVersion(versionId),
+                DeletePreconditions.parse(
+                    object.get("ETag"), object.get("Size"), object.get("LastModifiedTime"))));
+      } catch (S3GatewayException e) {
+        rejected.add(new RejectedEntry(key, versionId, e));
+      }
+    }
+    boolean quiet = Boolean.parseBoolean(root.values.getOrDefault("Quiet", "").strip());
+    return new DeleteRequest(keys, quiet, rejected);
+  }
+
+  private static @Nullable String parseDeletedVersion(@Nullable String versionId) {
+    try {
+      return S3OperationParser.parseVersionId(versionId);
+    } catch (S3GatewayException _) {
+      throw S3GatewayException.of(S3ErrorCode.NO_SUCH_VERSION);
+    }
   }
 
   public static List<CatalogMultipartContract.PartRef> parseCompletedParts(byte[] document) {

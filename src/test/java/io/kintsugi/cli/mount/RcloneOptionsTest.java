@@ -17,6 +17,7 @@ class RcloneOptionsTest {
   private static RcloneOptions rclone(boolean writes, @Nullable Path cacheDir) {
     return new RcloneOptions(
         URI.create("http://127.0.0.1:9001"),
+        "us-east-1",
         "mine",
         new Secret("very-secret"),
         "photos",

@@ -266,7 +266,7 @@ class GrpcVerticleTest {
     var change = RetentionContract.CHANGE_RETENTION_POLICY;
     client.call("PutRetentionPolicy", "{\"metrics\": \"1h\"}", admin).result();
     assertThat(stubs.lastRequest(change))
-        .isEqualTo(new ChangeRetentionPolicy(null, null, null, null, null, null, 3_600_000L));
+        .isEqualTo(new ChangeRetentionPolicy(null, null, null, null, null, null, 3_600_000L, null));
 
     var put = "PutBucketRetentionPolicy";
     var rules =

@@ -57,7 +57,7 @@ public final class XmlFuzzTarget implements FuzzTarget {
               """),
           new Document(
               "LifecycleConfiguration",
-              bytes -> LifecycleXml.write(LifecycleXml.parse(bytes)),
+              bytes -> LifecycleXml.copy(LifecycleXml.parse(bytes).xml()),
               """
               <Rule><ID>a</ID><Status>Enabled</Status><Filter><And><Prefix>p</Prefix>%s
               <ObjectSizeGreaterThan>1</ObjectSizeGreaterThan></And></Filter>

@@ -53,7 +53,6 @@ class RequestBodyVerifierTest {
     "x-amz-checksum-crc32, ?, INVALID_REQUEST",
     "x-amz-checksum-unheard-of, AAAA, INVALID_REQUEST",
     "content-md5, AAAAAAAAAAAAAAAAAAAAAA==, BAD_DIGEST",
-    "x-amz-sdk-checksum-algorithm, CRC32, INVALID_REQUEST",
     "x-amz-trailer, x-amz-checksum-crc32, INVALID_REQUEST",
     "content-md5, nonsense, INVALID_DIGEST"
   })

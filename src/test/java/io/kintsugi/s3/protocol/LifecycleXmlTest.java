@@ -13,6 +13,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LifecycleXmlTest {
   @Test
@@ -47,8 +48,65 @@ class LifecycleXmlTest {
                 Instant.EPOCH,
                 false),
             new RetentionRule("b", false, "", null, null, 0, true, null));
-    assertThat(LifecycleXml.parse(LifecycleXml.write(rules).toString().getBytes(UTF_8)))
+    assertThat(LifecycleXml.parse(LifecycleXml.write(rules).toString().getBytes(UTF_8)).rules())
         .isEqualTo(rules);
+  }
+
+  private static LifecycleXml.Parsed parseRule(String elements) {
+    var document =
+        "<LifecycleConfiguration><Rule>%s<Status>Enabled</Status></Rule></LifecycleConfiguration>"
+            .formatted(elements);
+    return LifecycleXml.parse(document.getBytes(UTF_8));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "",
+        "<Filter></Filter>",
+        "<Filter><And><Prefix> a&amp;b</Prefix></And></Filter>",
+        "<Filter><And><ObjectSizeGreaterThan>0</ObjectSizeGreaterThan><Prefix></Prefix></And></Filter>",
+        "<Filter><And><Tag><Key>z</Key><Value></Value></Tag><Tag><Key>a</Key></Tag></And></Filter>",
+        "<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>"
+      })
+  void equivalentFormsReadBackAsSent(String elements) {
+    assertThat(LifecycleXml.copy(parseRule(elements).xml()).body())
+        .contains("<Rule><ID>rule-1</ID>" + elements + "<Status>");
+  }
+
+  @Test
+  void prefixBesideFilterNarrowsIt() {
+    var rule =
+        parseRule("<Prefix>a</Prefix><Filter><Tag><Key>k</Key></Tag></Filter>").rules().getFirst();
+    assertThat(rule.prefix()).isEqualTo("a");
+    assertThat(rule.filter()).isEqualTo(new RetentionFilter(Map.of("k", ""), null, null));
+  }
+
+  @Test
+  void flagReadsBackInLowerCase() {
+    var parsed =
+        parseRule(
+            "<Expiration><ExpiredObjectDeleteMarker> TRUE </ExpiredObjectDeleteMarker></Expiration>");
+    assertThat(parsed.rules().getFirst().removeDeleteMarkers()).isTrue();
+    assertThat(parsed.xml()).contains(">true<");
+  }
+
+  @Test
+  void ruleThatExpiresNothingIsNotApplied() {
+    var parsed =
+        parseRule(
+            "<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>");
+    assertThat(parsed.rules())
+        .containsExactly(new RetentionRule("rule-1", false, "", null, null, 0, false, null));
+  }
+
+  @Test
+  void numberOfVersionsToKeepNeedsNoAge() {
+    var parsed =
+        parseRule(
+            "<NoncurrentVersionExpiration><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration>");
+    assertThat(parsed.rules())
+        .containsExactly(new RetentionRule("rule-1", true, "", null, 1_000L, 3, false, null));
   }
 
   @ParameterizedTest
@@ -64,7 +122,7 @@ class LifecycleXmlTest {
     "<Filter/><Expiration><Days>0</Days></Expiration>, Days must be a positive integer",
     "<Filter>logs/</Filter>, must not contain text",
     "<Prefix>a</Prefix><Prefix/>, must not be repeated",
-    "<Expiration><Days>1</Days></Expiration>, either a Filter or a Prefix"
+    "<Filter><Prefix/></Filter><Prefix>a</Prefix>, inside or outside"
   })
   void refusesWhatItCannotApplyExactly(String elements, String message) {
     var document =

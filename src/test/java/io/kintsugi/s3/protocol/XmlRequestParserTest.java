@@ -30,11 +30,13 @@ class XmlRequestParserTest {
 
   @Test
   void rejectsMalformedDeleteCondition() {
-    var conditional = utf8("<Delete><Object><Key>a</Key><Size>-7</Size></Object></Delete>");
-    assertThatThrownBy(() -> XmlRequestParser.parseDelete(conditional))
-        .isInstanceOfSatisfying(
-            S3GatewayException.class,
-            e -> assertThat(e.code()).isEqualTo(S3ErrorCode.INVALID_ARGUMENT));
+    var conditional =
+        utf8("<Delete><Object><Key>a</Key><Size>-7</Size></Object><Object/></Delete>");
+    var request = XmlRequestParser.parseDelete(conditional);
+    assertThat(request.keys()).isEmpty();
+    assertThat(request.rejected())
+        .extracting(entry -> entry.error().code())
+        .containsExactly(S3ErrorCode.INVALID_ARGUMENT, S3ErrorCode.INVALID_ARGUMENT);
   }
 
   @Test
@@ -81,7 +83,6 @@ class XmlRequestParserTest {
         "no xml",
         "<Other/>",
         "<Delete/>",
-        "<Delete><Object/></Delete>",
         "<Delete><Object><Key>a</Key></Object>",
         "<!DOCTYPE d [<!ENTITY x SYSTEM \"file:///etc/passwd\">]><Delete><Object><Key>&x;</Key>"
             + "</Object></Delete>",

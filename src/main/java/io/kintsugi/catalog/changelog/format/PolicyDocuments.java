@@ -57,7 +57,10 @@ public final class PolicyDocuments {
       long tasksMillis,
       long alertsMillis,
       long auditMillis,
-      long metricsMillis) {}
+      long metricsMillis,
+      @Nullable StoredLifecycleDocument document) {}
+
+  public record StoredLifecycleDocument(String xml, @Nullable String transitionMinimumSize) {}
 
   public record StoredRetentionRule(
       String id,

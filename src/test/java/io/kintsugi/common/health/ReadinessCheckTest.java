@@ -1,4 +1,4 @@
-package io.kintsugi.rest.resource;
+package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -16,7 +16,6 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.rest.support.RestResponse;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -104,8 +103,8 @@ class ReadinessCheckTest {
   }
 
   private String probe() {
-    var response = (RestResponse.RawJson) check.check().await();
-    return response.status() + " " + response.body();
+    var readiness = check.check().await();
+    return (readiness.isReady() ? "200 " : "503 ") + readiness;
   }
 
   @Test

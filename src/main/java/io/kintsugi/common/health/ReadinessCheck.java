@@ -1,4 +1,4 @@
-package io.kintsugi.rest.resource;
+package io.kintsugi.common.health;
 
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetNode;
@@ -16,32 +16,41 @@ import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.RestResponse;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Answers `/readyz`: whether the node can serve object requests, and if not, why.
+/// Tells whether the node can serve object requests, and if not, why.
 ///
 /// Stopping and a fence take effect at once. Any other problem may be a short interruption that all
 /// nodes share, so a node that was ready a moment ago stays ready. The journal is ignored, or all
 /// nodes would be unready while it moves. Anyone may call the probe, so a reason names no origin,
 /// node or path.
-final class ReadinessCheck {
+public final class ReadinessCheck {
+  /// The state of the node.
+  ///
+  /// @param reason null if the node is ready
+  public record Readiness(String status, @Nullable String reason) {
+    static final Readiness READY = new Readiness("ready", null);
+
+    public boolean isReady() {
+      return reason == null;
+    }
+  }
+
   private static final long TIMEOUT_MILLIS = 2_000;
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(5);
 
   private final RuntimeEnvironment env;
   private long graceEndNanos;
 
-  ReadinessCheck(RuntimeEnvironment env) {
+  public ReadinessCheck(RuntimeEnvironment env) {
     this.env = env;
     graceEndNanos = env.nanos();
   }
 
-  Future<RestResponse> check() {
+  public Future<Readiness> check() {
     var bus = env.bus();
     var node = bus.request(MemberContract.GET_NODE, new GetNode(), TIMEOUT_MILLIS);
     var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster(), TIMEOUT_MILLIS);
@@ -84,7 +93,7 @@ final class ReadinessCheck {
                 "unavailable", "none of the node's disks is in use; run 'kintsugi origins'");
           }
           graceEndNanos = env.nanos() + GRACE_PERIOD.toNanos();
-          return response(RestResponse.OK, "ready", null);
+          return Readiness.READY;
         });
   }
 
@@ -127,19 +136,12 @@ final class ReadinessCheck {
                 >= nodes.rows().stream().filter(NodeRow::live).count());
   }
 
-  private RestResponse unreadyAfterGrace(String status, String reason) {
-    return env.nanos() - graceEndNanos < 0
-        ? response(RestResponse.OK, "ready", null)
-        : unready(status, reason);
+  private Readiness unreadyAfterGrace(String status, String reason) {
+    return env.nanos() - graceEndNanos < 0 ? Readiness.READY : unready(status, reason);
   }
 
-  private RestResponse unready(String status, String reason) {
+  private Readiness unready(String status, String reason) {
     graceEndNanos = env.nanos();
-    return response(RestResponse.UNAVAILABLE, status, reason);
-  }
-
-  private static RestResponse response(int code, String status, @Nullable String reason) {
-    var body = new JsonObject().put("status", status);
-    return new RestResponse.RawJson(code, reason == null ? body : body.put("reason", reason));
+    return new Readiness(status, reason);
   }
 }
