@@ -603,7 +603,9 @@ components:
       properties:
         id: {type: string}
         removed: {type: boolean}
-        segments_lost: {type: integer}
+        segments_lost:
+          type: integer
+          description: The segments that lost a shard. Their other shards may still suffice.
       required: [id, removed, segments_lost]
       additionalProperties: false
 

@@ -357,8 +357,10 @@ final class ConditionCollector {
       sink.accept(ConditionGauge.ORIGIN_STALLED, labels, origin.stalled() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_DEVICE_FAILING, labels, origin.deviceFailing() ? 1 : 0);
       collectImpairments(origin, labels, sink);
-      if (origin.online() && origin.reportsCapacity()) {
-        double free = origin.freeBytes() / (double) origin.totalBytes();
+      if (origin.online()) {
+        // A missing value would keep an alert firing after the origin's limit was lifted.
+        double free =
+            origin.reportsCapacity() ? origin.freeBytes() / (double) origin.totalBytes() : 1;
         sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
       }
     }

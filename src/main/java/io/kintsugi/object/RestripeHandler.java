@@ -335,14 +335,20 @@ final class RestripeHandler {
                 "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
   }
 
-  /// Reads back every durable shard.
+  /// Reads back the durable shards. Remote ones are not downloaded if the local ones suffice to
+  /// decode the segment, and otherwise count against their origin's budget.
   private Future<Segment> verifyShards(Segment segment) {
+    var durable = segment.locations().stream().filter(ShardLocation::durable).toList();
+    var local = durable.stream().filter(location -> !isRemote(location)).toList();
     var verifications =
-        segment.locations().stream()
-            .filter(ShardLocation::durable)
-            .map(location -> verifyShard(segment, location))
-            .toList();
+        (local.size() >= segment.layout().k() ? local : durable)
+            .stream().map(location -> verifyShard(segment, location)).toList();
     return Future.all(verifications).map(_ -> segment);
+  }
+
+  private boolean isRemote(ShardLocation location) {
+    var origin = readers.origins().find(location.originId());
+    return origin != null && origin.remote();
   }
 
   private Future<Void> verifyShard(Segment segment, ShardLocation location) {
@@ -356,7 +362,12 @@ final class RestripeHandler {
         .bus()
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
-            new VerifyShard(name, location.incarnation(), VerifyDepth.DEEP, location.packed()))
+            new VerifyShard(
+                name,
+                location.incarnation(),
+                VerifyDepth.DEEP,
+                location.packed(),
+                isRemote(location)))
         .compose(finding ->
             finding.status() == ShardStatus.HEALTHY
                     && segment.footerSha256().equals(finding.footerSha256())

@@ -36,6 +36,7 @@ class CatalogFenceIT {
           "REPLAY_CHANGES",
           "RESTORE_TABLES",
           "FIND_UNKNOWN_WRITES",
+          "FIND_UNKNOWN_VERSIONS",
           "COUNT_UNREADABLE",
           "FIND_PACKS_WITH_GAPS",
           "IMPORT_VERSION",

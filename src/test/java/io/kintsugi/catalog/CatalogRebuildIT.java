@@ -12,6 +12,7 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_PACKS_WITH_GAPS;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN_VERSIONS;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN_WRITES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
@@ -692,6 +693,8 @@ class CatalogRebuildIT {
               Instant.now().plusSeconds(60));
       assertThat(rebuilt.call(IMPORT_VERSION, after).reason()).isNull();
       assertThat(rebuilt.call(IMPORT_VERSION, after).reason()).isNull();
+      assertThat(rebuilt.call(FIND_UNKNOWN_VERSIONS, new FindUnknownWrites(writeIds)).writeIds())
+          .containsExactlyInAnyOrder(rejected.versionId(), abandoned.versionId(), early);
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
       assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE deleted_seq IS NULL"))
           .isEqualTo(1);

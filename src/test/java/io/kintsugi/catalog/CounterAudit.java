@@ -40,6 +40,7 @@ public final class CounterAudit {
                1, length
           FROM landed JOIN segment USING (write_id)
         UNION ALL SELECT 'dead', origin_id || '/' || origin_incarnation, 1, length FROM garbage_shard
+                   WHERE origin_incarnation <> 'deferred'
         UNION ALL SELECT k, copy, -segments, -shard_bytes FROM counted WHERE copy IS NOT NULL
       ), spare(bucket_id, spare, versions, bytes) AS (
         SELECT bucket_id, (

@@ -131,6 +131,7 @@ class MixedPoolIT {
 
     setUploading(true);
     awaitUploaded();
+    assertThat(node.rest().get("/api/v1/durability").at("/upload_backlog/shards").asInt()).isZero();
     assertAllReadable();
     assertThat(cloud.requests(DOWNLOADS)).isEmpty();
 

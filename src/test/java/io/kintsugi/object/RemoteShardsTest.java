@@ -2,6 +2,8 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.UploadBacklog;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -97,6 +99,32 @@ class RemoteShardsTest extends ObjectTestBase {
     fixture.origins.get(1).fault = Fault.WRITE_REFUSED;
 
     assertThat(failingPut(2 * STRIPE).text()).contains("quorum");
+  }
+
+  @Test
+  void diskThatFillsUpDoesNotFailAWriteWithADeferredShard() {
+    usePool(2, 2, 0);
+    fixture.origins.get(1).fault = Fault.FULL;
+
+    fixture.put("k", body);
+
+    assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(1, 2));
+    assertContent("k", body);
+  }
+
+  @Test
+  void restripeDoesNotDownloadWhatItUploaded() throws Exception {
+    fixture.put("k", body);
+    var old = fixture.segment("k", 0);
+    var cloud = usePool(2, 1, 0);
+    cloud.failsVerification = true;
+    redeploy(CONFIG);
+
+    var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1);
+    fixture.call(() -> fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, request));
+
+    assertThat(fixture.segment("k", 0).locations()).hasSize(3).allMatch(ShardLocation::durable);
+    assertContent("k", body);
   }
 
   @Test

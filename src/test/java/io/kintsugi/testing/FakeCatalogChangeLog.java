@@ -63,6 +63,9 @@ public final class FakeCatalogChangeLog {
     bus.handle(
         CatalogJournalContract.FIND_UNKNOWN_WRITES,
         request -> succeeded(new UnknownWrites(request.writeIds())));
+    bus.handle(
+        CatalogJournalContract.FIND_UNKNOWN_VERSIONS,
+        request -> succeeded(new UnknownWrites(request.writeIds())));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
     bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request.after()));
     bus.handle(

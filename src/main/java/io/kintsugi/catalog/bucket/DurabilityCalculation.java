@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.catalog.counter.CounterUpdater;
 import io.kintsugi.catalog.counter.SegmentPlacement;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
@@ -64,7 +65,7 @@ final class DurabilityCalculation {
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
   ///
   /// @param deferred the shards that are yet to be uploaded
-  /// @param uploadable those of them whose origin is reachable
+  /// @param uploadable those of them whose origin accepts shards
   private record Redundancy(
       int domains,
       int nodes,
@@ -78,6 +79,7 @@ final class DurabilityCalculation {
 
   private final List<OriginState> readable;
   private final List<String> readableIds;
+  private final List<String> writableIds;
   private final Instant startedAt;
   private final @Nullable LossTolerance byDomain;
   private final @Nullable LossTolerance byNode;
@@ -94,6 +96,7 @@ final class DurabilityCalculation {
     this.readable = readable;
     this.startedAt = startedAt;
     readableIds = readable.stream().map(OriginState::id).toList();
+    writableIds = readable.stream().filter(OriginRank::acceptsShards).map(OriginState::id).toList();
     incarnations = new String[readable.size()];
     var domains = readable.stream().map(OriginState::domain).toList();
     byDomain = Set.copyOf(domains).size() == domains.size() ? null : new LossTolerance(domains);
@@ -228,7 +231,7 @@ final class DurabilityCalculation {
         byZone == null ? spare : byZone.toleratedLosses(k, copies),
         unreachable,
         placement.deferredOriginIds().size(),
-        (int) placement.deferredOriginIds().stream().filter(readableIds::contains).count());
+        (int) placement.deferredOriginIds().stream().filter(writableIds::contains).count());
   }
 
   private DurabilityReport toReport() {

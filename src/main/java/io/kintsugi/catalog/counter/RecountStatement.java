@@ -49,7 +49,8 @@ final class RecountStatement {
         UNION ALL
         SELECT o.owner_id, false, length, 'dead ' || origin_id || '/' || origin_incarnation, 0
           FROM owner o, LATERAL (
-            SELECT * FROM garbage_shard WHERE write_id = o.owner_id ORDER BY shard_index) g
+            SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
+             ORDER BY shard_index) g
       ), held AS MATERIALIZED (
         SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
                count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes,

@@ -73,7 +73,7 @@ public final class HealBatchTransaction {
             INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id,
               origin_incarnation,
                                  container, length, since)
-            SELECT m.*, now() FROM moved m
+            SELECT l.*, now() FROM moved l WHERE NOT %1$s
             ON CONFLICT DO NOTHING
           )
           SELECT write_id, shard_index FROM moved

@@ -82,12 +82,14 @@ public final class ShardLocationUpdater {
               FROM moved m JOIN input w USING (shard_index)
               JOIN location l ON l.write_id = $11 AND l.shard_index = w.shard_index
                              AND l.attempt_id = w.old_attempt
+             WHERE NOT %s
             ON CONFLICT DO NOTHING
           )
           SELECT shard_index, false AS changed FROM before UNION ALL SELECT shard_index, true
             FROM moved
           ORDER BY 1
-          """;
+          """
+              .formatted(UploadTasks.IS_DEFERRED);
 
   /// Adds a copy next to those on origins that are out, unless a usable one exists. `$12` skips
   /// that check.

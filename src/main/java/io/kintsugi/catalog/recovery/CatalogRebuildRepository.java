@@ -123,6 +123,13 @@ public final class CatalogRebuildRepository {
                                  '0') COLLATE "C"))
       """;
 
+  private static final String FIND_UNKNOWN_VERSIONS =
+      """
+      SELECT id FROM unnest($1::uuid[]) i(id)
+       WHERE NOT EXISTS (SELECT FROM version WHERE version_id = id)
+         AND NOT EXISTS (SELECT FROM upload WHERE upload_id = id AND state = 'completed')
+      """;
+
   /// Pack records are contiguous and padded to multiples of 64 bytes.
   private static final String REFERENCED_PACK_BYTES =
       "SELECT container, sum((length + 63) / 64 * 64)::bigint FROM location"
@@ -246,8 +253,16 @@ public final class CatalogRebuildRepository {
   }
 
   public Future<UnknownWrites> findUnknownWrites(FindUnknownWrites request) {
+    return findUnknown(FIND_UNKNOWN_WRITES, request);
+  }
+
+  public Future<UnknownWrites> findUnknownVersions(FindUnknownWrites request) {
+    return findUnknown(FIND_UNKNOWN_VERSIONS, request);
+  }
+
+  private Future<UnknownWrites> findUnknown(String sql, FindUnknownWrites request) {
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
-    return db.query(FIND_UNKNOWN_WRITES, (Object) ids)
+    return db.query(sql, (Object) ids)
         .map(rows -> new UnknownWrites(SqlRows.map(rows, row -> SqlIds.hex(row.getUUID(0)))));
   }
 

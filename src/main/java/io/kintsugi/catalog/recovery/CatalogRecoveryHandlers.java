@@ -66,6 +66,8 @@ public final class CatalogRecoveryHandlers {
     dispatcher.handle(
         CatalogJournalContract.FIND_UNKNOWN_WRITES, IGNORE_FENCE, rebuild::findUnknownWrites);
     dispatcher.handle(
+        CatalogJournalContract.FIND_UNKNOWN_VERSIONS, IGNORE_FENCE, rebuild::findUnknownVersions);
+    dispatcher.handle(
         CatalogJournalContract.FIND_PACKS_WITH_GAPS, IGNORE_FENCE, rebuild::findPacksWithGaps);
     dispatcher.handle(
         CatalogJournalContract.COUNT_UNREADABLE, IGNORE_FENCE, rebuild::countUnreadable);

@@ -69,14 +69,16 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
     }
     for (var bucket : durability.path("buckets")) {
       long uploading = bucket.at("/awaiting_upload/objects").asLong();
+      long waiting = uploading - bucket.at("/awaiting_upload/otherwise_intact").asLong();
       if (uploading > 0) {
         out.printf(
-            "%sUPLOADING in %s: %d %s (%s) not yet on remote origins%n",
+            "%sUPLOADING in %s: %d %s (%s) not yet on remote origins%s%n",
             indent,
             bucket.path("bucket").asText(),
             uploading,
             uploading == 1 ? "object" : "objects",
-            UnitFormat.bytes(bucket.at("/awaiting_upload/bytes").asLong()));
+            UnitFormat.bytes(bucket.at("/awaiting_upload/bytes").asLong()),
+            waiting > 0 ? "; " + waiting + " of them wait for an origin or a repair" : "");
       }
       if (bucket.hasNonNull("warning") && bucket.path("unreachable_origins").isEmpty()) {
         out.println(indent + "WARNING: " + bucket.path("warning").asText());

@@ -556,7 +556,8 @@ public final class CatalogContract {
 
   /// The objects of a bucket that have deferred shards.
   ///
-  /// @param otherwiseIntact those that lack no other redundancy and whose remote origins are up
+  /// @param otherwiseIntact those that lack no other redundancy and whose remote origins accept
+  ///   shards
   public record AwaitingUpload(long objects, long bytes, long otherwiseIntact) {
     public static final AwaitingUpload NONE = new AwaitingUpload(0, 0, 0);
   }

@@ -100,6 +100,11 @@ public final class CatalogJournalContract {
       new RpcMethod<>(
           "catalog.call.find-unknown-writes.v1", FindUnknownWrites.class, UnknownWrites.class);
 
+  /// Returns those of the ids that name neither a version nor a completed multipart upload.
+  public static final RpcMethod<FindUnknownWrites, UnknownWrites> FIND_UNKNOWN_VERSIONS =
+      new RpcMethod<>(
+          "catalog.call.find-unknown-versions.v1", FindUnknownWrites.class, UnknownWrites.class);
+
   /// Counts the object versions that have too few shards without the given origins.
   public static final RpcMethod<CountUnreadable, UnreadableCount> COUNT_UNREADABLE =
       new RpcMethod<>(

@@ -59,6 +59,7 @@ final class UnjournaledVersionFinder {
                   usable, origin -> searchOrigin(origin).onComplete(_ -> searchedOrigins++))
               .compose(_ ->
                   SequentialFutures.forEach(List.copyOf(unknownWrites.values()), this::verifyWrite))
+              .compose(_ -> dropRestoredVersions())
               .compose(_ ->
                   SequentialFutures.forEach(
                       versionsByAge(), shards -> validateAndAdopt(shards, ids, adopted, rejected)));
@@ -118,6 +119,32 @@ final class UnjournaledVersionFinder {
                 }));
   }
 
+  /// Forgets the writes of versions that the journal has restored, such as those of a restripe that
+  /// was in progress. If that fails, they are merely reported for no reason.
+  private Future<?> dropRestoredVersions() {
+    var ids = versions.values().stream().map(UnjournaledVersionFinder::ownerId).distinct().toList();
+    var restored = new HashSet<>(ids);
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(ids, REQUEST_BATCH_SIZE),
+            page ->
+                env.bus()
+                    .request(
+                        CatalogJournalContract.FIND_UNKNOWN_VERSIONS, new FindUnknownWrites(page))
+                    .onSuccess(unknown -> unknown.writeIds().forEach(restored::remove)))
+        .onSuccess(_ -> versions.values().removeIf(shards -> restored.contains(ownerId(shards))))
+        .otherwiseEmpty();
+  }
+
+  private static String ownerId(List<VerifiedShard> shards) {
+    var draft = draft(shards);
+    var upload = draft.upload();
+    return upload == null ? versionId(draft) : upload.id();
+  }
+
+  private static String versionId(PartialManifest draft) {
+    return Objects.requireNonNullElse(draft.version(), draft.writeId().toString());
+  }
+
   /// Oldest first, so that the newest version of a key wins.
   private List<List<VerifiedShard>> versionsByAge() {
     return versions.values().stream()
@@ -141,8 +168,7 @@ final class UnjournaledVersionFinder {
             unfinished++;
           }
           for (var shard : intact) {
-            var draft = shard.manifest().draft();
-            var versionId = draft.version() == null ? draft.writeId().toString() : draft.version();
+            var versionId = versionId(shard.manifest().draft());
             versions.computeIfAbsent(versionId, _ -> new ArrayList<>()).add(shard);
           }
         });

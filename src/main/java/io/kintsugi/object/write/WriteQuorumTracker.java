@@ -182,13 +182,15 @@ final class WriteQuorumTracker {
     }
   }
 
-  /// A second write would only make a shortage of space worse.
+  /// A second write would only make a shortage of space worse, unless the write would have survived
+  /// it had no shard been deferred.
   private boolean canReadBack(int failed) {
     return fallback.readsBack()
         && sentCount() - failed >= draft.geometry().k()
-        && shards.stream()
-            .map(ShardWrite::failure)
-            .noneMatch(failure -> failure != null && failure.is(FailureCode.STORAGE_ERROR));
+        && (!plan.deferred().isEmpty()
+            || shards.stream()
+                .map(ShardWrite::failure)
+                .noneMatch(failure -> failure != null && failure.is(FailureCode.STORAGE_ERROR)));
   }
 
   boolean hasQuorum() {

@@ -139,7 +139,9 @@ public final class OriginCapabilities {
       return "the backend is read-only";
     }
     if (freeSpace.full()) {
-      return "the backend is full";
+      return FreeSpace.hasCapacity(0, freeSpace.freeInodes(), 0)
+          ? "the backend is full"
+          : "the backend has no free inodes";
     }
     return inconclusiveReason == null ? breakers.openReason() : inconclusiveReason;
   }

@@ -256,7 +256,7 @@ final class OriginRegistryEntry {
     }
     var reason = reported.reason();
     if (reason == null && overCapacity) {
-      reason = "the configured capacity is exhausted";
+      reason = "the configured capacity is exhausted, except for reserve_bytes";
     }
     boolean stopping = peerReport != null && peerReport.stopping();
     if (reason == null && stopping) {
