@@ -80,8 +80,57 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/AccessPolicy"}}
 
+  /api/v1/iam/import:
+    post:
+      operationId: importIam
+      summary: Import the users, groups, keys and policies of MinIO
+      description: Adds what is missing, and changes nothing that exists. Can be repeated.
+      tags: [access]
+      x-permission: admin
+      parameters:
+        - name: dry_run
+          in: query
+          description: Only report what would be imported
+          schema: {type: boolean, default: false}
+        - name: root_user
+          in: query
+          description: MinIO's root user, whose service accounts become keys of admin
+          schema: {type: string}
+      requestBody:
+        required: true
+        description: The archive of mc admin cluster iam export, at most 4 MiB
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/IamImportReport"}}
+
 components:
   schemas:
+    IamImportReport:
+      type: object
+      properties:
+        dry_run: {type: boolean}
+        outcomes:
+          type: object
+          description: The number of items by outcome
+          additionalProperties: {type: integer}
+        items:
+          type: array
+          items:
+            type: object
+            properties:
+              kind: {type: string, enum: [policy, group, user, key, mapping]}
+              name: {type: string, description: As in the archive}
+              outcome: {type: string, enum: [created, unchanged, skipped]}
+              notes:
+                type: array
+                description: Why it was skipped, or how it differs from the original
+                items: {type: string}
+            required: [kind, name, outcome, notes]
+            additionalProperties: false
+      required: [dry_run, outcomes, items]
+      additionalProperties: false
+
     Names:
       type: array
       maxItems: 1000

@@ -5,10 +5,12 @@ import io.kintsugi.common.MountProbe;
 import io.kintsugi.config.CheckFinding;
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.ClusterConfig;
+import io.kintsugi.config.DeclaredSetup;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.sql.DatabaseChecker;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -98,6 +100,14 @@ final class ConfigChecker {
         "listen: %s, REST port %d, S3 port %d"
             .formatted(String.join(", ", config.hosts()), config.httpPort(), config.s3Port()));
     lines.addAll(checkTls(config));
+    var setup = config.setup();
+    if (!setup.isEmpty()) {
+      lines.add(
+          "declared: buckets %s, users %s"
+              .formatted(
+                  setup.buckets().stream().map(DeclaredSetup.DeclaredBucket::name).toList(),
+                  setup.users().stream().map(DeclaredUser::name).toList()));
+    }
     var origins = config.shardOrigins();
     for (var origin : origins) {
       if (origin.kind() == OriginKind.LOCAL) {

@@ -29,6 +29,7 @@ final class DeploymentReporter {
   private final MessageBus bus;
   private final HttpServerRegistry listeners;
   private final List<VerticleState> verticles = new ArrayList<>();
+  private @Nullable String setupProblem;
   private boolean ready;
   private boolean stopping;
   private @Nullable Instant httpsCertificateExpires;
@@ -50,6 +51,12 @@ final class DeploymentReporter {
   synchronized void recordCertificate(TlsCertificate certificate) {
     httpsCertificateExpires =
         certificate.source().selfSigned() ? ClusterCertificates.NO_EXPIRY : certificate.expiresAt();
+    publish(ready, stopping);
+  }
+
+  /// Shows as a problem of `access`, with which the node is not ready. Null ends it.
+  synchronized void recordSetupProblem(@Nullable String problem) {
+    setupProblem = problem;
     publish(ready, stopping);
   }
 
@@ -79,10 +86,16 @@ final class DeploymentReporter {
   private synchronized void publish(boolean ready, boolean stopping) {
     this.ready = ready;
     this.stopping = stopping;
+    var states =
+        verticles.stream()
+            .map(state ->
+                setupProblem != null && state.name().equals("access")
+                    ? state.withProblem(setupProblem)
+                    : state)
+            .toList();
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(
-            ready, stopping, verticles, listeners.ports(), httpsCertificateExpires));
+        new DeploymentState(ready, stopping, states, listeners.ports(), httpsCertificateExpires));
   }
 
   /// Returns one line for the health endpoints. A library's exception may quote a setting, so the

@@ -536,6 +536,10 @@ public final class KintsugiNode {
         ensureClusterKey();
       }
       deploy(entry, cancelled);
+      if (entry.name().equals("access") && !config.setup().isEmpty()) {
+        // Before the gateways, so that a client that waits only for the port finds its key.
+        applyDeclaredSetup(cancelled);
+      }
       if (entry.name().equals("origin") && runningEntries.containsKey("origin")) {
         keyCheck.checkOrigins(bus());
       }
@@ -548,9 +552,20 @@ public final class KintsugiNode {
         membership.register(vertx, KintsugiNode::exit);
       }
     }
+    if (!offline && !config.setup().isEmpty() && !runningEntries.containsKey("access")) {
+      throw new StartupException(
+          "Declared buckets and users need the verticle access in " + config.verticlesFile());
+    }
     storeGuard.watch(vertx, KintsugiNode::exit);
     membership.markReady(vertx);
     reporter.reportReady();
+  }
+
+  private void applyDeclaredSetup(Future<Void> cancelled) {
+    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var applier =
+        new DeclaredSetupApplier(env, config.node(), config.setup(), reporter::recordSetupProblem);
+    runUnlessCancelled(() -> applier.start().await(), cancelled);
   }
 
   /// Exiting waits for the shutdown hook, which needs the event loops.

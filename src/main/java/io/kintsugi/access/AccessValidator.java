@@ -1,55 +1,31 @@
 package io.kintsugi.access;
 
 import io.kintsugi.authorization.BucketPolicyParser;
-import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
-import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.ValidationErrors;
 import java.time.Instant;
 import java.util.Map;
-import java.util.Set;
 import java.util.regex.Pattern;
 
 /// Validates names and grants. Errors do not repeat the input, which could be a misplaced secret.
 @Pure
 final class AccessValidator {
-  private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
-  private static final Pattern BUCKET_NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-  private static final Pattern BUCKET_PREFIX = Pattern.compile("[a-z0-9][a-z0-9.-]{0,61}\\*");
-  private static final Pattern CREDENTIAL_ID =
-      Pattern.compile(
-          "[A-Za-z0-9_][A-Za-z0-9._@+~-]{0," + (AccessContract.MAX_ACCESS_KEY_LENGTH - 1) + "}");
-  private static final Pattern SECRET_KEY = Pattern.compile("[^\\p{Cc}\\p{Cs}]{8,128}");
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@+=-]{0,127}");
   private static final Pattern DESCRIPTION = Pattern.compile("[^\\p{Cc}\\p{Cs}]{0,200}");
 
   private static final int MAX_GRANTS = 1_000;
 
-  private static final int MIN_ACCESS_KEY_LENGTH = 3;
-
-  /// The audit log uses these for credentials that are not stored.
-  private static final Set<String> RESERVED_IDS =
-      Set.of("configured", "loopback", Principal.TEMPORARY_TOKEN_ID);
-
   private AccessValidator() {}
 
-  static boolean isUserName(String name) {
-    return USER_NAME.matcher(name).matches();
-  }
-
-  static boolean isGroupOrPolicyName(String name) {
-    return NAME.matcher(name).matches();
-  }
-
   static String requireGroupOrPolicyName(String field, String name) {
-    if (!isGroupOrPolicyName(name)) {
-      throw invalid(field, "must be 1 to 128 letters, digits or . _ @ + = -");
+    if (!AccessSyntax.isGroupOrPolicyName(name)) {
+      throw invalid(field, AccessSyntax.NAME_RULE);
     }
     return name;
   }
@@ -63,27 +39,19 @@ final class AccessValidator {
   }
 
   private static void checkChosenKey(ValidationErrors errors, ChosenKey chosen) {
-    var id = chosen.accessKey();
     errors.check(
-        id == null || (id.length() >= MIN_ACCESS_KEY_LENGTH && isCredentialId(id)),
+        chosen.accessKey() == null || AccessSyntax.isAccessKey(chosen.accessKey()),
         "access_key",
-        "must be 3 to 128 letters, digits or . _ @ + ~ -, starting with a letter, a digit or _");
-    errors.check(id == null || !RESERVED_IDS.contains(id), "access_key", "is a reserved name");
+        AccessSyntax.ACCESS_KEY_RULE);
     errors.check(
-        chosen.secretKey() == null || SECRET_KEY.matcher(chosen.secretKey()).matches(),
+        chosen.secretKey() == null || AccessSyntax.isSecretKey(chosen.secretKey()),
         "secret_key",
-        "must be 8 to 128 characters, without control characters");
-  }
-
-  static boolean isCredentialId(String id) {
-    return CREDENTIAL_ID.matcher(id).matches();
+        AccessSyntax.SECRET_KEY_RULE);
   }
 
   static void requireUserName(String field, String name) {
-    if (!USER_NAME.matcher(name).matches()) {
-      throw invalid(
-          field,
-          "must be 1 to 64 lower-case letters, digits or . _ @ -, starting with a letter or digit");
+    if (!AccessSyntax.isUserName(name)) {
+      throw invalid(field, AccessSyntax.USER_NAME_RULE);
     }
   }
 
@@ -123,16 +91,9 @@ final class AccessValidator {
     errors.check(
         grants.size() <= MAX_GRANTS, "grants", "must name at most " + MAX_GRANTS + " buckets");
     errors.check(
-        grants.keySet().stream().allMatch(AccessValidator::isGrantTarget),
+        grants.keySet().stream().allMatch(AccessSyntax::isGrantTarget),
         "grants",
-        "must be bucket names, prefixes such as team-*, * or " + Principal.BLOCK_STORE);
-  }
-
-  private static boolean isGrantTarget(String bucket) {
-    return bucket.equals(Principal.ALL_BUCKETS)
-        || bucket.equals(Principal.BLOCK_STORE)
-        || BUCKET_NAME.matcher(bucket).matches()
-        || BUCKET_PREFIX.matcher(bucket).matches();
+        AccessSyntax.GRANTS_RULE);
   }
 
   static KintsugiException invalid(String field, String problem) {

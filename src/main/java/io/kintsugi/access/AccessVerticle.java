@@ -10,7 +10,9 @@ import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -132,6 +134,15 @@ public final class AccessVerticle extends VerticleBase {
                       .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
+          var importer = new IamImporter(vertx, db, issuer, env.clock());
+          bus.handle(
+              IamImportContract.IMPORT_IAM,
+              request ->
+                  journal.write(() -> importer.run(request)).eventually(index::refreshAllNodes));
+          var declared = new DeclaredUserWriter(db, issuer);
+          bus.handle(
+              IdentityContract.DECLARE_USERS.at(env.node()),
+              request -> declare(request, declared, journal, index, bus));
           handleIdentities(bus, journal, handler, identities, credentials);
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
           bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
@@ -164,6 +175,26 @@ public final class AccessVerticle extends VerticleBase {
               .start();
           return bus.registered();
         });
+  }
+
+  /// A start that changes nothing does not wait for the journal.
+  private static Future<EmptyResponse> declare(
+      DeclareUsers request,
+      DeclaredUserWriter writer,
+      JournaledWriter journal,
+      CredentialIndex index,
+      MessageBus bus) {
+    return journal
+        .requireUnfenced()
+        .compose(_ -> writer.apply(request))
+        .compose(changes -> {
+          if (changes.isEmpty()) {
+            return index.refresh();
+          }
+          bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+          return index.refreshAllNodes().compose(_ -> journal.awaitJournal()).mapEmpty();
+        })
+        .map(new EmptyResponse());
   }
 
   private static void handleIdentities(

@@ -99,6 +99,16 @@ final class CredentialIssuer {
         });
   }
 
+  /// Returns false for a token, and for a secret that cannot be decrypted.
+  boolean hasSecret(StoredCredential stored, String secret) {
+    try {
+      return stored.credential().kind() == CredentialKind.S3_KEY
+          && Digests.constantTimeEquals(decryptS3Secret(stored), secret);
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
+  }
+
   /// Throws [IllegalArgumentException] if the secret was encrypted with another cluster key.
   String decryptS3Secret(StoredCredential stored) {
     return new String(

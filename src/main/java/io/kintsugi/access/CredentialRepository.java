@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
 import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
@@ -53,6 +54,22 @@ final class CredentialRepository {
                 + " FROM owner ON CONFLICT DO NOTHING",
             toParameters(stored))
         .map(rows -> rows.rowCount() == 1);
+  }
+
+  /// Fails with CONFLICT if the id is taken.
+  static Future<?> insert(IdentityTransaction tx, StoredCredential stored) {
+    return tx.insert(INSERT, toParameters(stored));
+  }
+
+  /// Replaces the user, the secret and the grants of a credential.
+  static Future<?> update(IdentityTransaction tx, StoredCredential stored) {
+    var credential = stored.credential();
+    return tx.query(
+        "UPDATE credential SET user_name = $2, secret = $3, grants = $4 WHERE id = $1",
+        credential.id(),
+        credential.user(),
+        stored.protectedSecret(),
+        toJson(credential.grants()));
   }
 
   /// Inserts those credentials whose kind this store has never had an initial one of, and returns
@@ -104,7 +121,7 @@ final class CredentialRepository {
   }
 
   Future<Optional<StoredCredential>> find(CredentialKind kind, String id) {
-    if (!AccessValidator.isCredentialId(id)) {
+    if (!AccessSyntax.isCredentialId(id)) {
       return Future.succeededFuture(Optional.empty());
     }
     return db.query("SELECT * FROM credential WHERE id = $1 AND kind = $2", id, kind.label())
@@ -174,7 +191,7 @@ final class CredentialRepository {
   }
 
   private static String requireId(CredentialKind kind, String id) {
-    if (!AccessValidator.isCredentialId(id)) {
+    if (!AccessSyntax.isCredentialId(id)) {
       throw notFound(kind);
     }
     return id;
@@ -190,9 +207,11 @@ final class CredentialRepository {
   }
 
   private static Optional<StoredCredential> first(RowSet<Row> rows) {
-    return rows.stream()
-        .findFirst()
-        .map(row -> new StoredCredential(toCredential(row), row.getString("secret")));
+    return rows.stream().findFirst().map(CredentialRepository::toStored);
+  }
+
+  static StoredCredential toStored(Row row) {
+    return new StoredCredential(toCredential(row), row.getString("secret"));
   }
 
   private static Credential toCredential(Row row) {

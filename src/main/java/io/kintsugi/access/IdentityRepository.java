@@ -241,7 +241,7 @@ final class IdentityRepository {
   }
 
   /// Keys belong to the built-in user by default, and would all gain what is attached to it.
-  private static Future<UserIdentity> changeUser(IdentityTransaction tx, ChangeUser request) {
+  static Future<UserIdentity> changeUser(IdentityTransaction tx, ChangeUser request) {
     var name = request.name();
     AccessValidator.requireUserName("user", name);
     if (name.equals(Principal.ADMIN_USER)) {
@@ -282,7 +282,7 @@ final class IdentityRepository {
             row.getBoolean("disabled"), names(row, "groups"), names(row, "policies"));
   }
 
-  private static Group toGroup(Row row) {
+  static Group toGroup(Row row) {
     return new Group(
         row.getString("name"),
         row.getBoolean("disabled"),

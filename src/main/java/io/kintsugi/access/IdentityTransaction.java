@@ -36,6 +36,22 @@ record IdentityTransaction(SqlConnection connection) {
     return connection.preparedQuery(sql).execute(Tuple.from(Arrays.asList(parameters)));
   }
 
+  /// Fails with CONFLICT if a call that needs no lock has created the row meanwhile.
+  Future<?> insert(String sql, @Nullable Object... parameters) {
+    return query(sql + " ON CONFLICT DO NOTHING", parameters)
+        .compose(rows ->
+            rows.rowCount() == 1
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "A user or key of the same name was created meanwhile. Try again.")));
+  }
+
+  Future<?> insertUser(String name) {
+    return insert("INSERT INTO app_user (name, permissions) VALUES ($1, '{}')", name);
+  }
+
   Future<?> putPolicy(String name, String document) {
     return query(
         "INSERT INTO identity_policy VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET document = $2",

@@ -19,7 +19,7 @@ import java.util.List;
 /// Creates, lists and removes users. A name is never given to a second user.
 final class UserRepository {
   /// The value of `aws:userid` for an unsigned request.
-  private static final String ANONYMOUS_USER_ID = "anonymous";
+  static final String ANONYMOUS_USER_ID = "anonymous";
 
   private static final String SELECT =
       "SELECT * FROM app_user LEFT JOIN identity_user USING (name)";
@@ -108,7 +108,7 @@ final class UserRepository {
     return KintsugiException.of(FailureCode.NOT_FOUND, "User " + name + " does not exist");
   }
 
-  private static User toUser(Row row) {
+  static User toUser(Row row) {
     return new User(
         row.getString("name"),
         readPermissions(row),

@@ -196,7 +196,7 @@ public final class BucketPolicyParser {
     return matcher.group(matcher.group(1) != null ? 1 : matcher.group(2) != null ? 2 : 3);
   }
 
-  private static EnumSet<S3Action> parseActions(List<String> names) {
+  static EnumSet<S3Action> parseActions(List<String> names) {
     var actions = EnumSet.noneOf(S3Action.class);
     for (var name : names) {
       var pattern = WildcardPattern.compile(name.toLowerCase(Locale.ROOT), true, false);

@@ -19,6 +19,7 @@ import io.kintsugi.cli.command.GroupsCommand;
 import io.kintsugi.cli.command.HealCommand;
 import io.kintsugi.cli.command.HealthCommand;
 import io.kintsugi.cli.command.HelpCommand;
+import io.kintsugi.cli.command.ImportCommand;
 import io.kintsugi.cli.command.KeysCommand;
 import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
@@ -94,6 +95,7 @@ final class CommandRegistry {
           RebuildCatalogCommand.class,
           ClusterKeyCommand.class,
           ExtractCommand.class,
+          ImportCommand.class,
           BackupCommand.class,
           RestoreCommand.class,
           ProfilesCommand.class,

@@ -24,6 +24,7 @@ public final class ConfigDiff {
           entry("s3SecretFile", "s3.secret_file"),
           entry("s3Protocol", "s3"),
           entry("postgresUri", "postgres.uri_file"),
+          entry("setup", "buckets and users"),
           entry("originAccess", "origin_access"),
           entry("checkTimeoutMillis", "health.timeout_ms"),
           entry("unhealthyThresholds", "health.unhealthy_threshold"),

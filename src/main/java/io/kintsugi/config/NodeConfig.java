@@ -54,6 +54,7 @@ public record NodeConfig(
     @Nullable Path s3SecretFile,
     S3ProtocolConfig s3Protocol,
     @Nullable String postgresUri,
+    DeclaredSetup setup,
     List<OriginDefinition> origins,
     OriginAccessLimits originAccess,
     PoolConfig pool,
@@ -130,6 +131,7 @@ public record NodeConfig(
         credentials.s3SecretFile,
         s3Protocol,
         postgresUri,
+        setup,
         paths.origins,
         next.originAccess,
         next.pool,
@@ -183,6 +185,7 @@ public record NodeConfig(
     var files = new ArrayList<>(originAccess.sourceFiles());
     files.add(clusterKeyFile());
     files.add(verticlesFile);
+    files.addAll(setup.secretFiles());
     if (tls != null) {
       files.addAll(List.of(tls.certificateFile(), tls.keyFile()));
     }

@@ -173,6 +173,11 @@ public sealed class NodeOptions permits ServeOptions {
         s3SecretFile.orElse(null),
         S3ProtocolConfig.resolve(env, file.s3()),
         resolvePostgresUri(env, file),
+        DeclaredSetup.resolve(
+            mode(),
+            env,
+            file,
+            s3AccessKey.orElse(mode() == NodeMode.DEV ? NodeConfig.DEV_ACCESS_KEY : null)),
         resolveOrigins(env, file, dataDir),
         OriginAccessLimits.resolve(env, file, Files.exists(configFile) ? configFile : null),
         OriginConfigParser.parsePool(file),

@@ -32,6 +32,8 @@ record TomlConfig(
     @Nullable Cluster cluster,
     @Nullable S3 s3,
     @Nullable Postgres postgres,
+    @Nullable List<BucketTable> buckets,
+    @Nullable List<UserTable> users,
     @Nullable Log log,
     @JsonAlias("collect") @Nullable Gc gc,
     @Nullable Pool pool,
@@ -44,7 +46,7 @@ record TomlConfig(
   static final TomlConfig EMPTY =
       new TomlConfig(
           null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-          null, null);
+          null, null, null, null);
 
   record Server(
       @Nullable List<String> hosts,
@@ -86,6 +88,22 @@ record TomlConfig(
       @JsonProperty("max_lock_retention") @Nullable String maxLockRetention) {}
 
   record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
+
+  record BucketTable(@Nullable String name, @Nullable Boolean versioning) {}
+
+  record UserTable(
+      @Nullable String name, @Nullable List<String> policies, @Nullable List<KeyTable> keys) {}
+
+  record KeyTable(
+      @JsonProperty("access_key") @Nullable String accessKey,
+      @JsonProperty("secret_key") @Nullable String secretKey,
+      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable Map<String, String> grants) {
+    @Override
+    public String toString() {
+      return "KeyTable[" + accessKey + "]";
+    }
+  }
 
   record Log(@Nullable String format, @Nullable Map<String, String> levels) {}
 
@@ -218,7 +236,8 @@ record TomlConfig(
                   describeLocation(file, text, e), e.getPropertyName(), e.getKnownPropertyIds()),
           e);
     } catch (JsonMappingException e) {
-      throw new StartupException(describeLocation(file, text, e) + ": " + describeError(e), e);
+      // The cause may quote a secret.
+      throw new StartupException(describeLocation(file, text, e) + ": " + describeError(e));
     } catch (JsonProcessingException e) {
       var location = e.getLocation();
       throw new StartupException(

@@ -45,6 +45,8 @@ public final class RestAccessControl {
           "policies",
           "groups",
           "members",
+          "dry_run",
+          "outcomes",
           "scan_id",
           "heal_request_id");
 

@@ -10,6 +10,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.authorization.AccessRequest;
+import io.kintsugi.authorization.BucketAccessRules;
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.access.AccessContract;
@@ -28,6 +31,7 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
 import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
@@ -36,11 +40,22 @@ import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
 import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
 import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
 import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
+import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
+import io.kintsugi.contract.access.IdentityContract.ListGroups;
 import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
@@ -52,6 +67,7 @@ import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -61,9 +77,12 @@ import java.security.SecureRandom;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.flywaydb.core.Flyway;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +96,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("smoke")
 class AccessVerticleIT {
   private static final String CONFIGURED_TOKEN = "configured-admin-token";
+  private static final Instant FAR_EXPIRY = Instant.parse("2999-06-01T00:00:00Z");
   private static final Map<String, GrantLevel> GRANTS = Map.of("backups", GrantLevel.WRITE);
 
   private final Vertx vertx = Vertx.vertx();
@@ -196,6 +216,164 @@ class AccessVerticleIT {
     assertThatThrownBy(() -> create.apply(new ChosenKey("abcd", "1234567")))
         .hasMessageContaining("secret_key")
         .hasMessageNotContaining("1234567");
+  }
+
+  @Test
+  void importOfMinioKeepsKeysStatesAndPoliciesAndCanBeRepeated() {
+    var files = MinioIamFixture.files();
+    var planned = importIam(files, null, true);
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("alice"));
+    assertThat(importIam(files, null, false)).isEqualTo(planned);
+    assertThat(namesOf(planned, IamItemOutcome.SKIPPED)).containsExactly("root-app");
+    assertThat(namesOf(planned, IamItemOutcome.UNCHANGED))
+        .containsExactly("readonly", "readwrite", "writeonly");
+    assertThat(planned.stream().filter(item -> !item.notes().isEmpty()).map(IamItem::name))
+        .containsExactly("consoleAdmin", "diagnostics", "no-v2", "Carol_CI", "bob", "root-app");
+
+    assertThat(findKey("Carol_CI").secretKey()).isEqualTo("carol/Secret+1");
+    assertThat(findKey("alice-all").principal().expires()).isEqualTo(FAR_EXPIRY);
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("dave"));
+    assertThat(allows("alice", S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("alice", S3Action.DELETE_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("alice-photos", S3Action.GET_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("alice-photos", S3Action.PUT_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("erin", S3Action.GET_OBJECT, "photos", "k")).isFalse();
+    assertThat(findKey("ops").principal().permissions()).isEmpty();
+
+    remove(S3_KEY, "alice-all");
+    var repeated = importIam(files, "minioadmin", false);
+    assertThat(namesOf(repeated, IamItemOutcome.CREATED)).containsExactly("root-app");
+    assertThat(namesOf(repeated, IamItemOutcome.SKIPPED)).containsExactly("alice-all");
+    assertThat(allows("root-app", S3Action.DELETE_OBJECT, "photos", "k")).isTrue();
+
+    // Bob is in a disabled group.
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("bob"));
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser("bob", false, NameChanges.NONE, NameChanges.NONE));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("bob-off"));
+    assertThat(allows("bob", S3Action.PUT_OBJECT, "home", "bob/k")).isTrue();
+    assertThat(allows("bob", S3Action.PUT_OBJECT, "home", "alice/k")).isFalse();
+  }
+
+  @Test
+  void importTakesOverNothingAndSkipsWhatDependsOnAConflict() {
+    createUser("ops");
+    var harmless = "{\"Statement\":[]}";
+    client.request(IdentityContract.PUT_ACCESS_POLICY, new PutAccessPolicy("no-delete", harmless));
+    var files = MinioIamFixture.files();
+    // The variable would stand for another name.
+    files.compute(
+        "iam-assets/user_mappings.json",
+        (_, text) -> requireNonNull(text).replace("writeonly", "home"));
+
+    assertThat(namesOf(importIam(files, null, false), IamItemOutcome.SKIPPED))
+        .containsExactly(
+            "no-delete",
+            "Staff",
+            "Carol_CI",
+            "alice",
+            "bob",
+            "ops",
+            "alice-all",
+            "alice-photos",
+            "bob-off",
+            "root-app");
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("ops"));
+    assertThat(
+            client
+                .request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef("no-delete"))
+                .document())
+        .isEqualTo(harmless);
+  }
+
+  @Test
+  void importThatFailsHalfwayLeavesNothing() throws SQLException {
+    query(database, "ALTER TABLE access.credential ADD CHECK (id <> 'bob-off')");
+    assertThatThrownBy(() -> importIam(MinioIamFixture.files(), null, false)).isNotNull();
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+    assertThat(client.request(IdentityContract.LIST_GROUPS, new ListGroups()).groups()).isEmpty();
+  }
+
+  private List<IamItem> importIam(
+      Map<String, String> files, @Nullable String root, boolean dryRun) {
+    var lasting = new TreeMap<>(files);
+    lasting.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
+    var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(lasting));
+    return client
+        .request(IamImportContract.IMPORT_IAM, new ImportIam(archive, root, dryRun))
+        .items();
+  }
+
+  private static List<String> namesOf(List<IamItem> items, IamItemOutcome outcome) {
+    return items.stream().filter(item -> item.outcome() == outcome).map(IamItem::name).toList();
+  }
+
+  private boolean allows(String accessKey, S3Action action, String bucket, String key) {
+    var request =
+        new AccessRequest(findKey(accessKey).principal(), action, bucket, key, _ -> List.of());
+    return BucketAccessRules.DEFAULT.decide(request, Map.of()).isAllowed();
+  }
+
+  @Test
+  void declarationUpdatesWhatItDeclaresAndKeepsTheRest() throws SQLException {
+    declare("app", "readwrite", "first-secret");
+    var rows = "SELECT xmin FROM access.credential";
+    var written = query(database, rows);
+    declare("app", "readwrite", "first-secret");
+    assertThat(query(database, rows)).isEqualTo(written);
+
+    var added = NameChanges.adding(List.of("writeonly"));
+    client.request(
+        IdentityContract.CHANGE_USER, new ChangeUser("app", null, added, NameChanges.NONE));
+    declare("app", "readonly", "second-secret");
+    assertThat(findKey("app").secretKey()).isEqualTo("second-secret");
+    assertThat(findKey("app").principal().policiesOrNone().attached())
+        .containsExactly(
+            BuiltInPolicies.DOCUMENTS.get("readonly"), BuiltInPolicies.DOCUMENTS.get("writeonly"));
+
+    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled("app", true));
+    declare("app", "readonly", "third-secret");
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("app"));
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    declare("app", "readonly", "third-secret");
+    assertThat(findKey("app").principal().policiesOrNone().attached()).hasSize(1);
+  }
+
+  @Test
+  void declarationTakesOverNoKeyAndNoRemovedName() {
+    createUser("gone");
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("gone"));
+    client.request(
+        AccessContract.CREATE_CREDENTIAL,
+        new CreateCredential(
+            S3_KEY, "admin", "", null, GRANTS, null, null, new ChosenKey("taken", null)));
+    assertFails(FailureCode.CONFLICT, () -> declare("gone", "readonly", "some-secret"));
+    assertFails(FailureCode.CONFLICT, () -> declare("taken", "readonly", "some-secret"));
+    assertFails(FailureCode.NOT_FOUND, () -> declare("app", "unknown", "some-secret"));
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+  }
+
+  @Test
+  void concurrentDeclarationsAllSucceed() {
+    var request = declaration("app", "readonly", "some-secret");
+    var method = IdentityContract.DECLARE_USERS.at(client.env().node());
+    Future.all(
+            IntStream.range(0, 6)
+                .mapToObj(_ -> client.env().bus().request(method, request))
+                .toList())
+        .await();
+    assertThat(findKey("app").secretKey()).isEqualTo("some-secret");
+  }
+
+  private void declare(String name, String policy, String secret) {
+    client.request(
+        IdentityContract.DECLARE_USERS.at(client.env().node()), declaration(name, policy, secret));
+  }
+
+  private static DeclareUsers declaration(String name, String policy, String secret) {
+    var key = new DeclaredKey(name, secret, Map.of());
+    return new DeclareUsers(List.of(new DeclaredUser(name, List.of(policy), List.of(key))));
   }
 
   @Test

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.access.MinioIamFixture;
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.access.GrantLevel;
@@ -114,6 +115,11 @@ class AccessControlIT {
 
   @BeforeAll
   void start(@TempDir Path temp) throws Exception {
+    var declared =
+        """
+        buckets = [{name = "mine"}]
+        users = [{name = "declared", policies = ["readonly"], keys = [{secret_key = "from-toml"}]}]
+        """;
     node =
         RunningNode.start(
             temp.resolve("data"),
@@ -121,12 +127,13 @@ class AccessControlIT {
             "--listen=127.0.0.1",
             "--tls=off",
             "--origins=3",
+            "--config=" + Files.writeString(temp.resolve("kintsugi.toml"), declared),
             "--trusted-proxies=127.0.0.1");
     rest = new RestTestClient(URI.create(node.httpUrl()).getPort());
     openApi = new OpenApiValidator(rest.get("/openapi.json").json());
     adminToken = printed("KINTSUGI_TOKEN");
     adminKey = new Key(printed("AWS_ACCESS_KEY_ID"), printed("AWS_SECRET_ACCESS_KEY"));
-    secrets.addAll(List.of(adminToken, adminKey.secretKey()));
+    secrets.addAll(List.of(adminToken, adminKey.secretKey(), "from-toml"));
 
     var levels = JsonObject.of("root", "trace");
     admin("PUT", "/admin/logging", JsonObject.of("levels", levels));
@@ -140,7 +147,6 @@ class AccessControlIT {
     var sources = JsonArray.of(JsonObject.of("origin", "nas", "path", "photos"));
     admin("PUT", "/api/v1/trees/photos", JsonObject.of("sources", sources, "writes", true));
     try (var store = s3(adminKey)) {
-      store.createBucket("mine");
       store.createBucket("private");
       assertThat(bucketNames(store)).containsExactly("mine", "photos", "private");
       for (var bucket : bucketNames(store)) {
@@ -683,6 +689,32 @@ class AccessControlIT {
                       r -> r.bucket("mine").lifecycleConfiguration(c -> c.rules(rule)))))
           .isTrue();
     }
+  }
+
+  @Test
+  void keysThatAreImportedFromMinioWork(@TempDir Path temp) throws Exception {
+    var files = MinioIamFixture.files();
+    // Other tests of this node use some of the names.
+    files.replaceAll((_, text) ->
+        text.replace("Staff", "minio-staff")
+            .replace("\"alice", "\"m-alice")
+            .replace("\"bob", "\"m-bob"));
+    var archive = Files.write(temp.resolve("iam.zip"), MinioIamFixture.zip(files)).toString();
+    secrets.addAll(List.of("carol/Secret+1", "photos-secret"));
+    assertThat(cli("import", "iam", archive, "--dry-run"))
+        .contains("Would create", "s3:signatureversion");
+    assertThat(cli("import", "iam", archive)).contains("skipped");
+    assertThat(cli("import", "iam", archive)).contains("Created 0,");
+    var account = new Key("m-alice-photos", "photos-secret");
+    assertThat(presignedGet(account, "photos").status()).isEqualTo(200);
+    assertThat(presignedGet(account, "mine").status()).isEqualTo(403);
+    assertThat(call("POST", "/api/v1/iam/import", "no archive", adminToken).status())
+        .isEqualTo(400);
+  }
+
+  @Test
+  void declaredKeyReadsTheDeclaredBucket() {
+    assertThat(presignedGet(new Key("declared", "from-toml"), "mine").status()).isEqualTo(200);
   }
 
   private static String accessPolicy(String effect, String action, String... resources) {

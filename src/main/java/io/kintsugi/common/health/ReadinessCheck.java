@@ -81,10 +81,13 @@ public final class ReadinessCheck {
           if (!majority.result()) {
             return unreadyAfterGrace("unavailable", "fewer than half of the nodes are reachable");
           }
+          if (hasProblem(node.result(), "access")) {
+            return unready("starting", "the declared set-up is not applied; run 'kintsugi health'");
+          }
           if (!isAnyOnline(shards) && !isAnyOnline(files)) {
             return unreadyAfterGrace("unavailable", "no origin is usable");
           }
-          if (hasDiskProblem(node.result())) {
+          if (hasProblem(node.result(), "origin")) {
             return unready(
                 "unavailable", "the node cannot use one of its disks; run 'kintsugi nodes'");
           }
@@ -107,9 +110,9 @@ public final class ReadinessCheck {
     return list.succeeded() && list.result().origins().stream().anyMatch(OriginState::online);
   }
 
-  private static boolean hasDiskProblem(NodeInfo node) {
+  private static boolean hasProblem(NodeInfo node, String name) {
     return node.verticles().stream()
-        .anyMatch(verticle -> verticle.name().equals("origin") && verticle.problem() != null);
+        .anyMatch(verticle -> verticle.name().equals(name) && verticle.problem() != null);
   }
 
   /// Applies only where other nodes can take the requests.

@@ -209,6 +209,11 @@ public final class AccessContract {
       grants = Map.copyOf(grants);
     }
 
+    public Credential withDisabled(boolean value) {
+      return new Credential(
+          id, kind, user, description, permissions, grants, created, expires, policy, value);
+    }
+
     public boolean hasBeenDisabled() {
       return Boolean.TRUE.equals(disabled);
     }

@@ -2,8 +2,10 @@ package io.kintsugi.contract.access;
 
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +50,35 @@ public final class IdentityContract {
 
   public static final RpcMethod<SetKeyDisabled, Credential> SET_KEY_DISABLED =
       new RpcMethod<>("access.call.set-key-disabled.v1", SetKeyDisabled.class, Credential.class);
+
+  /// Creates or updates the users and keys of a node's configuration, in one transaction. Fails
+  /// with CONFLICT if one of them would take over another. Addressed to that node.
+  public static final RpcMethod<DeclareUsers, EmptyResponse> DECLARE_USERS =
+      new RpcMethod<>("access.call.declare-users.v1", DeclareUsers.class, EmptyResponse.class);
+
+  public record DeclareUsers(List<DeclaredUser> users) {
+    public DeclareUsers {
+      users = List.copyOf(users);
+    }
+  }
+
+  public record DeclaredUser(String name, List<String> policies, List<DeclaredKey> keys) {
+    public DeclaredUser {
+      policies = List.copyOf(policies);
+      keys = List.copyOf(keys);
+    }
+  }
+
+  public record DeclaredKey(String accessKey, String secretKey, Map<String, GrantLevel> grants) {
+    public DeclaredKey {
+      grants = Map.copyOf(grants);
+    }
+
+    @Override
+    public String toString() {
+      return "DeclaredKey[" + accessKey + "]";
+    }
+  }
 
   /// An IAM-style policy and those to whom it is attached.
   ///

@@ -2,6 +2,10 @@ package io.kintsugi.rest.resource;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
 import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
@@ -21,9 +25,10 @@ import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.util.Base64;
 import java.util.List;
 
-/// Manages groups and access policies.
+/// Manages groups and access policies, and imports those of MinIO.
 public final class IdentityResource {
   private static final String GROUPS = "/api/v1/groups";
   private static final String POLICIES = "/api/v1/access-policies";
@@ -40,6 +45,7 @@ public final class IdentityResource {
         RestRoute.post(GROUPS, this::createGroup),
         RestRoute.patch(GROUPS + "/{name}", this::changeGroup),
         RestRoute.delete(GROUPS + "/{name}", this::removeGroup),
+        RestRoute.post("/api/v1/iam/import", this::importArchive).withBinaryBody(),
         RestRoute.get(POLICIES, _ -> listPolicies()),
         RestRoute.get(
             POLICIES + "/{name}", request -> call(IdentityContract.GET_ACCESS_POLICY, request)),
@@ -89,6 +95,37 @@ public final class IdentityResource {
     return env.bus()
         .request(IdentityContract.REMOVE_GROUP, new RemoveGroup(request.pathParam("name")))
         .map(group -> RestResponse.data(group(group)));
+  }
+
+  private Future<RestResponse> importArchive(RestRequest request) {
+    var archive = Base64.getEncoder().encodeToString(request.bytes().getBytes());
+    var call =
+        request.query(query ->
+            new ImportIam(
+                archive, query.text("root_user"), Boolean.TRUE.equals(query.flag("dry_run"))));
+    return env.bus()
+        .request(IamImportContract.IMPORT_IAM, call)
+        .map(report -> {
+          var counts = new JsonObject();
+          for (var outcome : IamItemOutcome.values()) {
+            counts.put(
+                outcome.label(),
+                report.items().stream().filter(item -> item.outcome() == outcome).count());
+          }
+          return RestResponse.data(
+              new JsonObject()
+                  .put("dry_run", call.dryRun())
+                  .put("outcomes", counts)
+                  .put("items", AccessResource.array(report.items(), IdentityResource::item)));
+        });
+  }
+
+  private static JsonObject item(IamItem item) {
+    return new JsonObject()
+        .put("kind", item.kind().label())
+        .put("name", item.name())
+        .put("outcome", item.outcome().label())
+        .put("notes", new JsonArray(item.notes()));
   }
 
   private Future<RestResponse> listPolicies() {

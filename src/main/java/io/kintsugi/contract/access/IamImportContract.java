@@ -1,0 +1,62 @@
+package io.kintsugi.contract.access;
+
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.bus.RpcMethod;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API for the import of the archive that `mc admin cluster iam export` writes.
+public final class IamImportContract {
+  private static final long TIMEOUT_MILLIS = 55_000;
+
+  /// Adds what is missing in one transaction, and changes nothing that exists. Can be repeated.
+  /// Fails with INVALID_REQUEST if the archive is malformed or exceeds a limit.
+  public static final RpcMethod<ImportIam, IamImportReport> IMPORT_IAM =
+      new RpcMethod<>(
+          "access.call.import-iam.v1", ImportIam.class, IamImportReport.class, TIMEOUT_MILLIS);
+
+  /// An archive to import.
+  ///
+  /// @param archive the ZIP file in Base64
+  /// @param rootUser the name of MinIO's root user, whose service accounts are otherwise skipped
+  public record ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
+    @Override
+    public String toString() {
+      return "ImportIam[dryRun=" + dryRun + "]";
+    }
+  }
+
+  public enum IamItemKind implements LabeledEnum {
+    POLICY,
+    GROUP,
+    USER,
+    KEY,
+    /// Policies for a user or group of an external identity provider.
+    MAPPING
+  }
+
+  public enum IamItemOutcome implements LabeledEnum {
+    CREATED,
+    /// It exists already, as the archive describes it.
+    UNCHANGED,
+    SKIPPED
+  }
+
+  /// The result for one item of the archive.
+  ///
+  /// @param name as in the archive
+  /// @param notes why it was skipped, or how it differs from the original
+  public record IamItem(IamItemKind kind, String name, IamItemOutcome outcome, List<String> notes) {
+    public IamItem {
+      notes = List.copyOf(notes);
+    }
+  }
+
+  public record IamImportReport(List<IamItem> items) {
+    public IamImportReport {
+      items = List.copyOf(items);
+    }
+  }
+
+  private IamImportContract() {}
+}
