@@ -30,6 +30,7 @@ x-includes:
   - analytics.yaml
   - alerts.yaml
   - buckets.yaml
+  - notifications.yaml
   - objects.yaml
   - origins.yaml
   - pool.yaml

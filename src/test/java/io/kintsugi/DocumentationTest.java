@@ -32,6 +32,8 @@ class DocumentationTest {
           Map.entry("AbortUpload", "AbortMultipartUpload"),
           Map.entry("GetBucketLifecycle", "GetBucketLifecycleConfiguration"),
           Map.entry("PutBucketLifecycle", "PutBucketLifecycleConfiguration"),
+          Map.entry("GetBucketNotification", "GetBucketNotificationConfiguration"),
+          Map.entry("PutBucketNotification", "PutBucketNotificationConfiguration"),
           Map.entry("GetOwnershipControls", "GetBucketOwnershipControls"),
           Map.entry("PutOwnershipControls", "PutBucketOwnershipControls"),
           Map.entry("DeleteOwnershipControls", "DeleteBucketOwnershipControls"));

@@ -3,6 +3,8 @@ package io.kintsugi.alert;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.alert.delivery.NotificationSender;
+import io.kintsugi.alert.event.EventDispatcher;
+import io.kintsugi.alert.event.TargetRequestHandler;
 import io.kintsugi.alert.rule.BuiltInRules;
 import io.kintsugi.alert.store.AlertStore;
 import io.kintsugi.common.lease.SingletonRunner;
@@ -19,7 +21,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Starts alerting. Every node serves [AlertContract] and watches the database; the holder of the
-/// `alert` lease also evaluates the rules and delivers notifications.
+/// `alert` lease also evaluates the rules and delivers alerts and bucket events.
 ///
 /// The configuration supplies `postgresFile` or `postgres`, the cluster `keyFile` that encrypts
 /// channel secrets, and optionally a `cacheFile` for the channels and the intervals of
@@ -64,6 +66,7 @@ public final class AlertVerticle extends VerticleBase {
     new AlertRequestHandler(env, store).register();
     new RuleRequestHandler(env, store).register();
     new ChannelRequestHandler(env, store, sender).register();
+    new TargetRequestHandler(env, files.keys(), sender).register();
     var runner =
         new SingletonRunner(
             env,
@@ -72,6 +75,7 @@ public final class AlertVerticle extends VerticleBase {
               var dispatcher = new OutboxDispatcher(term, store, sender);
               new AlertEvaluator(term, store, settings, dispatcher::dispatch).start();
               dispatcher.dispatch();
+              new EventDispatcher(term, files.keys(), sender).start();
               return Future.succeededFuture();
             });
     evaluation = runner;

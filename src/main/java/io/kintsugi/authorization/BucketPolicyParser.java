@@ -40,8 +40,8 @@ public final class BucketPolicyParser {
   /// Actions of S3 that no request here needs. They are accepted so that policies can be copied.
   private static final Pattern OTHER_ACTIONS =
       Pattern.compile(
-          "s3:(HeadBucket|Listen(Bucket)?Notification|RestoreObject"
-              + "|DeleteBucketWebsite|PutBucket(Website|Logging|Notification|RequestPayment)"
+          "s3:(HeadBucket|ListenNotification|RestoreObject"
+              + "|DeleteBucketWebsite|PutBucket(Website|Logging|RequestPayment)"
               + "|Put(Accelerate|Replication)Configuration|Replicate(Object|Delete|Tags)"
               + "|(Get|Put)(Analytics|Inventory|Metrics|IntelligentTiering)Configuration"
               + "|GetObject(Version)?Torrent|GetObjectVersionForReplication"

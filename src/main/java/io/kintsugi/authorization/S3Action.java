@@ -40,6 +40,8 @@ public enum S3Action {
   GET_ACCELERATE("GetAccelerateConfiguration", Scope.BUCKET, GrantLevel.READ),
   GET_BUCKET_LOGGING("GetBucketLogging", Scope.BUCKET, GrantLevel.READ),
   GET_BUCKET_NOTIFICATION("GetBucketNotification", Scope.BUCKET, GrantLevel.READ),
+  PUT_BUCKET_NOTIFICATION("PutBucketNotification", Scope.BUCKET, GrantLevel.OWNER),
+  LISTEN_BUCKET_NOTIFICATION("ListenBucketNotification", Scope.BUCKET, GrantLevel.READ),
   GET_REPLICATION("GetReplicationConfiguration", Scope.BUCKET, GrantLevel.READ),
   GET_REQUEST_PAYMENT("GetBucketRequestPayment", Scope.BUCKET, GrantLevel.READ),
   GET_BUCKET_WEBSITE("GetBucketWebsite", Scope.BUCKET, GrantLevel.READ),
@@ -132,7 +134,10 @@ public enum S3Action {
         || this == versioned
         || allowedWith() == other
         || allowedWith() == versioned
-        || (other == LIST_BUCKET && (this == LIST_BUCKET_VERSIONS || this == LIST_BUCKET_UPLOADS));
+        || (other == LIST_BUCKET
+            && (this == LIST_BUCKET_VERSIONS
+                || this == LIST_BUCKET_UPLOADS
+                || this == LISTEN_BUCKET_NOTIFICATION));
   }
 
   /// Returns whether `s3:ExistingObjectTag` has a value. As in S3, it has none for writes and

@@ -22,6 +22,8 @@ import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.catalog.federation.CatalogTreeHandlers;
 import io.kintsugi.catalog.gc.CatalogGcHandlers;
 import io.kintsugi.catalog.heal.CatalogHealHandlers;
+import io.kintsugi.catalog.notification.CatalogNotificationHandlers;
+import io.kintsugi.catalog.notification.EventCollector;
 import io.kintsugi.catalog.object.CatalogObjectHandlers;
 import io.kintsugi.catalog.origin.CatalogOriginHandlers;
 import io.kintsugi.catalog.origin.OriginRepository;
@@ -275,7 +277,9 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
     CatalogGcHandlers.register(dispatcher, databases, integrity, config);
-    CatalogRecoveryHandlers.register(dispatcher, databases, integrity);
+    var events = new EventCollector(db, env);
+    CatalogNotificationHandlers.register(dispatcher, databases, events);
+    CatalogRecoveryHandlers.register(dispatcher, databases, integrity, events);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
     CatalogOriginHandlers.register(dispatcher, databases, origins, counters);
     counters.start(

@@ -24,6 +24,7 @@ import io.kintsugi.cli.command.KeysCommand;
 import io.kintsugi.cli.command.LoggingCommand;
 import io.kintsugi.cli.command.MetricsCommand;
 import io.kintsugi.cli.command.NodesCommand;
+import io.kintsugi.cli.command.NotificationsCommand;
 import io.kintsugi.cli.command.OriginsCommand;
 import io.kintsugi.cli.command.PlanCommand;
 import io.kintsugi.cli.command.PolicyCommand;
@@ -67,6 +68,7 @@ final class CommandRegistry {
           SilencesCommand.class,
           ChannelsCommand.class,
           BucketsCommand.class,
+          NotificationsCommand.class,
           TreesCommand.class,
           MountCommand.class,
           UnmountCommand.class,

@@ -54,10 +54,19 @@ public final class SigV4 {
 
   /// Encodes the parameters and sorts them by name, then by value.
   public static String canonicalQuery(Stream<Map.Entry<String, String>> params) {
+    return canonicalQuery(params, true);
+  }
+
+  /// Encodes the parameters and sorts them by name.
+  ///
+  /// @param sortValues false keeps the order of a repeated parameter's values
+  public static String canonicalQuery(
+      Stream<Map.Entry<String, String>> params, boolean sortValues) {
+    var byName = Map.Entry.<String, String>comparingByKey();
     return params
         .map(param ->
             Map.entry(uriEncode(param.getKey(), false), uriEncode(param.getValue(), false)))
-        .sorted(Map.Entry.<String, String>comparingByKey().thenComparing(Map.Entry::getValue))
+        .sorted(sortValues ? byName.thenComparing(Map.Entry::getValue) : byName)
         .map(param -> param.getKey() + "=" + param.getValue())
         .collect(Collectors.joining("&"));
   }

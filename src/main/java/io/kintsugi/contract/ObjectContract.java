@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.CopyOptions;
 import io.kintsugi.contract.model.CustomerKey;
@@ -124,6 +125,7 @@ public final class ObjectContract {
   /// @param sizeBytes the exact length of the body
   /// @param attributes the initial attributes of the version
   /// @param encryption null to store plaintext; the caller applies the bucket's default
+  /// @param event the bucket event that the write causes; null for a plain PUT
   public record PutObject(
       String bucket,
       String key,
@@ -135,11 +137,39 @@ public final class ObjectContract {
       StreamOffer body,
       Map<String, String> attributes,
       @Nullable EncryptionRequest encryption,
-      @Nullable String caller) {
+      @Nullable String caller,
+      @Nullable BucketEventType event) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
       attributes = Map.copyOf(attributes);
+    }
+
+    public PutObject(
+        String bucket,
+        String key,
+        long sizeBytes,
+        @Nullable String contentType,
+        Map<String, String> headers,
+        Map<String, String> metadata,
+        WritePrecondition condition,
+        StreamOffer body,
+        Map<String, String> attributes,
+        @Nullable EncryptionRequest encryption,
+        @Nullable String caller) {
+      this(
+          bucket,
+          key,
+          sizeBytes,
+          contentType,
+          headers,
+          metadata,
+          condition,
+          body,
+          attributes,
+          encryption,
+          caller,
+          null);
     }
 
     public PutObject(

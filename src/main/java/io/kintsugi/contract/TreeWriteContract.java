@@ -4,6 +4,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureReason;
@@ -60,6 +61,7 @@ public final class TreeWriteContract {
   /// @param sizeBytes the exact length of the body
   /// @param info the metadata to store, or null. If its ETag is empty, the body's MD5 is used.
   /// @param caller whose turn the write takes when it has to wait for memory
+  /// @param event the bucket event that the write causes; null for a plain PUT
   public record PutEntry(
       String bucket,
       String key,
@@ -67,7 +69,23 @@ public final class TreeWriteContract {
       WritePrecondition condition,
       @Nullable ObjectInfo info,
       StreamOffer body,
-      @Nullable String caller) {
+      @Nullable String caller,
+      @Nullable BucketEventType event) {
+    public PutEntry(
+        String bucket,
+        String key,
+        long sizeBytes,
+        WritePrecondition condition,
+        @Nullable ObjectInfo info,
+        StreamOffer body,
+        @Nullable String caller) {
+      this(bucket, key, sizeBytes, condition, info, body, caller, null);
+    }
+
+    public BucketEventType eventOrPut() {
+      return event == null ? BucketEventType.PUT : event;
+    }
+
     public PutEntry(
         String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {
       this(bucket, key, sizeBytes, condition, null, body, null);

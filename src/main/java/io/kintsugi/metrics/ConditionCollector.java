@@ -99,6 +99,7 @@ final class ConditionCollector {
   private final Duration pollInterval;
   private final JobGauges jobs;
   private final SettingsGauges settings;
+  private final NotificationGauges notifications;
 
   /// The epoch stands for no failure, which must be distinguishable from missing data.
   private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
@@ -132,6 +133,7 @@ final class ConditionCollector {
     pacer = new IdlePacer(env);
     jobs = new JobGauges(pollInterval.multipliedBy(UNKNOWN_JOB_POLLS));
     settings = new SettingsGauges(env);
+    notifications = new NotificationGauges(env);
   }
 
   void start() {
@@ -144,6 +146,7 @@ final class ConditionCollector {
     pollSettings();
     poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
     poll(this::pollScans);
+    poll(notifications::refresh);
     poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
     poll(() ->
         request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
@@ -298,6 +301,10 @@ final class ConditionCollector {
     if (channels != null) {
       resources.put("channel", channels);
     }
+    var targets = notifications.targetNames();
+    if (targets != null) {
+      resources.put(NotificationGauges.LABEL, targets);
+    }
     var buckets = collector.buckets();
     if (buckets != null) {
       resources.put("bucket", withQuota(buckets).map(Bucket::name).toList());
@@ -392,6 +399,7 @@ final class ConditionCollector {
     collectHealProgress(sink);
     jobs.collect(sink);
     settings.collect(sink);
+    notifications.collect(sink);
     if (verification != null) {
       sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
       sink.accept(

@@ -33,6 +33,12 @@ enum ConditionGauge {
   NODE_CLOCK_SUSPECT("1 if the node's clock has jumped or differs from the database's"),
   CREDENTIALS_EXPIRING("Long-lived tokens or S3 keys that expire within a week"),
   CHANNEL_FAILING("1 if the latest delivery to the notification channel failed"),
+  NOTIFICATION_BACKLOG_EVENTS("Bucket events that wait for delivery to the target"),
+  NOTIFICATION_BACKLOG_AGE_SECONDS(
+      "Time for which the target's oldest undelivered event has waited"),
+  NOTIFICATION_DELIVERED_EVENTS("Bucket events that the target has accepted"),
+  NOTIFICATION_DROPPED_EVENTS("Bucket events that the target refused or had no room for"),
+  NOTIFICATION_DROP_AGE_SECONDS("Time since events for the target were dropped, or since 1970"),
   CLUSTER_KEY_COPY_CONFIRMED("1 if an operator has confirmed a copy of the cluster key"),
   HEALING_STOPPED("1 if the system is stopped or automatic healing is disabled"),
   CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),

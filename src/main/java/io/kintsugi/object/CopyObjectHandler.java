@@ -12,6 +12,7 @@ import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.contract.model.ChecksumScheme;
@@ -172,7 +173,13 @@ final class CopyObjectHandler {
               ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
             return committer
                 .commitObject(
-                    job, result, checksum(), condition, reservation, this::isCallerWaiting)
+                    job,
+                    result,
+                    checksum(),
+                    condition,
+                    BucketEventType.COPY,
+                    reservation,
+                    this::isCallerWaiting)
                 .map(stored ->
                     new ObjectStored(
                         stored.versionId(), stored.info(), stored.publicId(), entry.publicId()));

@@ -74,6 +74,7 @@ final class PutObjectHandler {
                         result,
                         checksum(),
                         request.condition(),
+                        request.event(),
                         reservation,
                         () -> activeBodies.contains(request.body()));
                   }

@@ -28,6 +28,7 @@ import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.IdentityResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
+import io.kintsugi.rest.resource.NotificationResource;
 import io.kintsugi.rest.resource.ObjectResource;
 import io.kintsugi.rest.resource.OriginRegistryResource;
 import io.kintsugi.rest.resource.OriginResource;
@@ -116,6 +117,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new AlertResource(env).routes());
     routes.addAll(new AlertRuleResource(env).routes());
     routes.addAll(new AlertChannelResource(env).routes());
+    routes.addAll(new NotificationResource(env).routes());
     routes.addAll(new SeriesResource(env).routes());
     routes.addAll(analyticsRoutes(env, false));
     routes.addAll(new NodeResource(env).routes());

@@ -41,6 +41,7 @@ import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.http.S3RequestMetrics;
 import io.kintsugi.s3.http.UnauthorizedBody;
+import io.kintsugi.s3.notification.NotificationHandlers;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
@@ -87,6 +88,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final HealthProbeHandlers probeHandlers;
   private final CorsFilter corsFilter;
   private final CorsHandlers corsHandlers;
+  private final NotificationHandlers notificationHandlers;
   private final FormUploadHandler formUploads;
   private final ConnectionLimiter connections;
 
@@ -140,6 +142,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     probeHandlers = new HealthProbeHandlers(env);
     corsFilter = new CorsFilter(documents, config.corsOrigins(), config.usesDevelopmentSecret());
     corsHandlers = new CorsHandlers(env, documents);
+    notificationHandlers = new NotificationHandlers(env, this::authorizeAgain);
     formUploads =
         new FormUploadHandler(vertx, env.clock(), config.spoolDirectory(), authenticator, this);
     this.connections = connections;
@@ -246,6 +249,17 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         });
   }
 
+  /// Decides on an operation with the present rights of a running request's caller.
+  private Future<Void> authorizeAgain(S3RequestContext context, S3Operation operation) {
+    return authenticator
+        .refresh(context.authenticated())
+        .compose(current ->
+            loadDocuments(operation)
+                .compose(stored ->
+                    accessControl.authorize(
+                        new S3RequestContext(context.exchange(), current, stored), operation)));
+  }
+
   private Future<BucketDocuments> loadDocuments(S3Operation operation) {
     var bucket = operation.bucket();
     return bucket == null ? Future.succeededFuture(BucketDocuments.NONE) : documents.get(bucket);
@@ -285,6 +299,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private static boolean isSameForTrees(S3Operation operation) {
     return operation instanceof S3Operation.BucketAccess
         || operation instanceof S3Operation.BucketCors
+        || operation instanceof S3Operation.Notification
         || operation instanceof S3Operation.GetBucketTagging
         || operation instanceof S3Operation.PutBucketTagging
         || operation instanceof S3Operation.DeleteBucketTagging
@@ -333,6 +348,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       case S3Operation.HeadBucket(var bucket) -> bucketHandlers.head(context, bucket);
       case S3Operation.DeleteBucket(var bucket) -> bucketHandlers.delete(context, bucket);
       case S3Operation.BucketCors cors -> corsHandlers.handle(context, cors);
+      case S3Operation.Notification notification ->
+          notificationHandlers.handle(context, notification);
       case S3Operation.GetBucketLocation(var bucket) -> bucketHandlers.getLocation(context, bucket);
       case S3Operation.GetBucketLifecycle(var bucket) -> lifecycleHandlers.get(context, bucket);
       case S3Operation.PutBucketLifecycle(var bucket) -> lifecycleHandlers.put(context, bucket);
@@ -399,6 +416,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         || operation instanceof S3Operation.PutBucketEncryption
         || operation instanceof S3Operation.DeleteObjects
         || operation instanceof S3Operation.PutBucketCors
+        || operation instanceof S3Operation.PutBucketNotification
         || operation instanceof S3Operation.CompleteUpload;
   }
 }

@@ -83,7 +83,19 @@ class CatalogWriteIntentIT {
   private static OpenWriteIntent request(
       int n, IntentKind kind, boolean open, PendingReplica... replicas) {
     return new OpenWriteIntent(
-        id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now", 1, null);
+        id(n),
+        "b-1",
+        "k",
+        kind,
+        CHECKSUM,
+        7,
+        open,
+        List.of(replicas),
+        "node-1",
+        "now",
+        1,
+        null,
+        null);
   }
 
   private void retain(WriteIntent intent, PendingReplica... pending) {

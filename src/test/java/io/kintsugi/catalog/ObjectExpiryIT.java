@@ -16,6 +16,7 @@ import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.notification.CatalogNotificationContract;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
@@ -27,7 +28,9 @@ import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -111,6 +114,23 @@ class ObjectExpiryIT {
             + " AND b.name = '"
             + bucket
             + "'");
+  }
+
+  @Test
+  void expiryAnnouncesItsBucketEvents() {
+    catalog.createBucket("announced");
+    catalog.put(session, "announced", "key");
+    setRules("announced", expiring(""));
+    // The bus of a second catalog carries no hints about the changes above.
+    try (var second = CatalogFixture.onSameDatabase(catalog)) {
+      var hint = Promise.<Void>promise();
+      new VertxMessageBus(second.vertx)
+          .subscribe(CatalogNotificationContract.EVENTS_AVAILABLE, _ -> hint.tryComplete());
+      second.call(
+          RetentionContract.EXPIRE_PAGE,
+          new ExpirePage("announced", SweepPhase.CURRENT, null, epoch, null));
+      CatalogFixture.await(hint.future());
+    }
   }
 
   @Test

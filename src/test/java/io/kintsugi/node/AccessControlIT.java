@@ -264,7 +264,8 @@ class AccessControlIT {
             Stream.of(S3Operation.class.getDeclaredClasses())
                 .filter(type -> type.isRecord() && S3Operation.class.isAssignableFrom(type))
                 .map(Class::getSimpleName)
-                .filter(name -> !name.equals("ListBuckets"))
+                // The SDK has no streams of events; BucketNotificationsIT covers them.
+                .filter(name -> !name.equals("ListBuckets") && !name.startsWith("Listen"))
                 .toList());
     for (var level : GrantLevel.values()) {
       try (var store = s3(createKey("mine=" + level.label(), "photos=" + level.label()))) {
@@ -530,6 +531,16 @@ class AccessControlIT {
                                     .allowedMethods("GET")
                                     .build())))),
         new S3Call("DeleteBucketCors", OWNER, (s3, b) -> s3.deleteBucketCors(r -> r.bucket(b))),
+        new S3Call(
+            "GetBucketNotification",
+            READ,
+            (s3, b) -> s3.getBucketNotificationConfiguration(r -> r.bucket(b))),
+        new S3Call(
+            "PutBucketNotification",
+            OWNER,
+            (s3, b) ->
+                s3.putBucketNotificationConfiguration(
+                    r -> r.bucket(b).notificationConfiguration(_ -> {}))),
         new S3Call("DeleteBucket", OWNER, (s3, b) -> s3.deleteBucket(r -> r.bucket(b))),
         new S3Call(
             "GetBucketEncryption", READ, (s3, b) -> s3.getBucketEncryption(r -> r.bucket(b))),

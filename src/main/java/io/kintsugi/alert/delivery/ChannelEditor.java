@@ -128,6 +128,11 @@ public final class ChannelEditor {
             .allMatch(Objects::isNull),
         "type",
         "must be email for the fields smtp_host, smtp_port, smtp_security, from and to");
+    return checkUrl(url, errors);
+  }
+
+  /// Checks the URL of any HTTP receiver, and returns its scheme, host and port if it has them.
+  public static @Nullable String checkUrl(@Nullable Secret url, FieldErrors errors) {
     errors.check(url != null, "url", "is missing");
     var uri = url == null ? null : parseHttpUrl(url.reveal());
     errors.check(

@@ -39,14 +39,15 @@ import java.util.concurrent.TimeoutException;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 
 /// Makes one delivery attempt over HTTP or SMTP.
 ///
 /// A connection goes to the very address that [DestinationPolicy] has checked, so DNS cannot change
 /// in between. Redirects are not followed and response bodies are not read.
 public final class NotificationSender {
-  private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
-  private static final int RESPONSE_TIMEOUT_MILLIS = 15_000;
+  static final int CONNECT_TIMEOUT_MILLIS = 5_000;
+  static final int RESPONSE_TIMEOUT_MILLIS = 15_000;
 
   /// Shorter than the default bus timeout, so that a channel test can report it.
   public static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(25);
@@ -95,16 +96,23 @@ public final class NotificationSender {
               case EMAIL -> sendMail(channel, notification);
             })
         .timeout(ATTEMPT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-        .recover(cause -> Future.failedFuture(describe(cause, channel)));
+        .recover(cause -> Future.failedFuture(describe(cause, channel.secret())));
   }
 
-  private static KintsugiException describe(Throwable cause, Channel channel) {
+  /// Returns a client for many requests to one webhook, which the caller must close.
+  ///
+  /// @param token sent in the `Authorization` header
+  public WebhookClient openWebhook(Secret url, @Nullable Secret token, int maxConnections) {
+    return new WebhookClient(vertx, this, URI.create(url.reveal()), token, maxConnections);
+  }
+
+  static KintsugiException describe(Throwable cause, @Nullable Secret secret) {
     if (cause instanceof KintsugiException failure) {
       return failure;
     }
     // The outer exception of a failed TLS handshake does not say why it failed.
     if (cause instanceof SSLException && cause.getCause() instanceof SSLException reason) {
-      return describe(reason, channel);
+      return describe(reason, secret);
     }
     // The HTTP client's timeout message quotes the URL's path.
     var text =
@@ -112,14 +120,14 @@ public final class NotificationSender {
             ? "The receiver did not respond in time"
             : requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
     return unavailable(
-        UntrustedText.truncate(UntrustedText.sanitize(text, channel.secret()), MAX_ERROR_LENGTH));
+        UntrustedText.truncate(UntrustedText.sanitize(text, secret), MAX_ERROR_LENGTH));
   }
 
   private static KintsugiException unavailable(String message) {
     return KintsugiException.of(FailureCode.UNAVAILABLE, message);
   }
 
-  private Future<List<InetAddress>> resolve(String host) {
+  Future<List<InetAddress>> resolve(String host) {
     return vertx
         .executeBlocking(
             () -> {
@@ -177,21 +185,25 @@ public final class NotificationSender {
         uri, options, NotificationFormat.alertmanager(notification, clock.instant()).toBuffer());
   }
 
-  private Future<Void> post(URI uri, RequestOptions options, Buffer body) {
+  /// Makes the options those of a JSON POST to the URL.
+  static RequestOptions forPost(URI uri, RequestOptions options) {
     boolean tls = uri.getScheme().equals("https");
     var path = uri.getRawPath().isEmpty() ? "/" : uri.getRawPath();
-    options
+    return options
         .setMethod(HttpMethod.POST)
         .setSsl(tls)
         .setHost(uri.getHost())
         .setPort(uri.getPort() > 0 ? uri.getPort() : tls ? 443 : 80)
         .setURI(uri.getRawQuery() == null ? path : path + "?" + uri.getRawQuery())
         .setFollowRedirects(false)
-        .setIdleTimeout(RESPONSE_TIMEOUT_MILLIS)
         .putHeader("Content-Type", "application/json")
         .putHeader("User-Agent", "Kintsugi");
+  }
+
+  private Future<Void> post(URI uri, RequestOptions options, Buffer body) {
+    forPost(uri, options).setIdleTimeout(RESPONSE_TIMEOUT_MILLIS);
     return resolve(uri.getHost())
-        .compose(addresses -> connect(options, addresses))
+        .compose(addresses -> connect(http, options, addresses))
         .compose(request ->
             request
                 .send(body)
@@ -203,7 +215,7 @@ public final class NotificationSender {
   }
 
   /// The decoder quotes what it cannot parse, which would show the greeting of any local service.
-  private static Future<Integer> withoutResponseText(Throwable cause) {
+  static Future<Integer> withoutResponseText(Throwable cause) {
     return Future.failedFuture(
         cause instanceof IllegalArgumentException
             ? unavailable("The receiver's response is not HTTP")
@@ -211,16 +223,17 @@ public final class NotificationSender {
   }
 
   /// Tries the addresses in order.
-  private Future<HttpClientRequest> connect(RequestOptions options, List<InetAddress> addresses) {
+  static Future<HttpClientRequest> connect(
+      HttpClient http, RequestOptions options, List<InetAddress> addresses) {
     var server =
         SocketAddress.inetSocketAddress(options.getPort(), addresses.getFirst().getHostAddress());
     var request = http.request(new RequestOptions(options).setServer(server));
     return addresses.size() == 1
         ? request
-        : request.recover(_ -> connect(options, addresses.subList(1, addresses.size())));
+        : request.recover(_ -> connect(http, options, addresses.subList(1, addresses.size())));
   }
 
-  private static Future<Void> checkStatus(int status) {
+  static Future<Void> checkStatus(int status) {
     if (status / 100 == 2) {
       return Future.succeededFuture();
     }

@@ -17,6 +17,8 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.notification.CatalogNotificationContract;
+import io.kintsugi.contract.notification.CatalogNotificationContract.EventsAvailable;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -40,6 +42,9 @@ public final class ChangeLogRepository {
 
   /// Changes within this window share one notification. They are journaled within a second.
   private static final Duration NOTIFY_DELAY = Duration.ofMillis(200);
+
+  /// Changes within this window share one hint, so that their events are read together.
+  private static final Duration EVENT_DELAY = Duration.ofMillis(100);
 
   /// How long the journal may take to move to another node.
   private static final long TAKEOVER_MILLIS = 18_000;
@@ -69,6 +74,7 @@ public final class ChangeLogRepository {
   private final CatalogRollbackDetector rollbackDetector;
   private final boolean journalEnabled;
   private boolean notificationScheduled;
+  private boolean eventHintScheduled;
 
   public ChangeLogRepository(
       Database db,
@@ -190,6 +196,19 @@ public final class ChangeLogRepository {
           });
     }
     return response;
+  }
+
+  /// Schedules a hint to those who read bucket events from the log.
+  public void announceEvents() {
+    if (!eventHintScheduled) {
+      eventHintScheduled = true;
+      env.after(
+          EVENT_DELAY,
+          () -> {
+            eventHintScheduled = false;
+            env.bus().publish(CatalogNotificationContract.EVENTS_AVAILABLE, new EventsAvailable());
+          });
+    }
   }
 
   /// Propagates a commit rejection only after it is journaled. Otherwise a rebuild could import the

@@ -23,6 +23,10 @@ public record CatalogDispatcher(
                 fence.requireUnfenced();
               }
               var response = handler.apply(request);
+              if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
+                // A request that fails may still have committed.
+                response.onComplete(_ -> changeLog.announceEvents());
+              }
               return switch (mode) {
                 case IGNORE_FENCE, CHECK_FENCE -> response;
                 case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);

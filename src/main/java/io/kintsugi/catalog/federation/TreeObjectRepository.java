@@ -56,16 +56,18 @@ public final class TreeObjectRepository {
   public Future<EmptyResponse> save(SaveTreeObject request) {
     SqlIds.requireKey(request.key());
     var object = request.object() == null ? null : StoredTreeMapper.toStored(request.object());
+    var event = request.event() == null ? null : request.event().label();
     return db.inTransaction(tx ->
         LeaseRepository.requireNoTakeover(
                 tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
-            .compose(_ -> save(tx, new TreeObjectSaved(request.tree(), request.key(), object))));
+            .compose(
+                _ -> save(tx, new TreeObjectSaved(request.tree(), request.key(), object, event))));
   }
 
   static Future<EmptyResponse> save(SqlConnection tx, TreeObjectSaved change) {
     return replay(tx, change)
         .compose(rows ->
-            rows.rowCount() == 0
+            rows.rowCount() == 0 && change.event() == null
                 ? Future.succeededFuture(new EmptyResponse())
                 : ChangeSequencer.appendOne(tx, ChangeKind.TREE_OBJECT_SAVED, change)
                     .map(new EmptyResponse()));

@@ -61,6 +61,9 @@ public final class WriteIntentRepository {
       "intent_id, tree, key, kind, sha256, size_bytes, created_at, open, pending_replicas::text,"
           + " prior::text";
 
+  private static final String OUTCOME_COLUMNS =
+      "kind, pending_replicas ->> 'object' AS object, pending_replicas ->> 'event' AS event";
+
   /// Serializes operations on one key.
   private static final String LOCK_KEY =
       "SELECT pg_advisory_xact_lock(hashtextextended($1 || '/' || $2, 11))";
@@ -191,7 +194,8 @@ public final class WriteIntentRepository {
                         StoredTreeMapper.toStored(replicas),
                         request.node(),
                         request.processInstanceId(),
-                        pendingObject(request))),
+                        pendingObject(request),
+                        request.event() == null ? null : request.event().label())),
                 existing == null ? null : existing.undoJson()))
         .map(rows -> toIntent(rows.iterator().next()));
   }
@@ -214,7 +218,8 @@ public final class WriteIntentRepository {
 
   /// Gives the key the metadata of the write that took effect, or removes it after a delete.
   ///
-  /// @param intent a row with the intent's `kind` and its `object` before this update
+  /// @param intent a row with the intent's `kind`, and its `object` and `event` before this update.
+  ///   Only the first update finds them, so a replay causes no second event.
   private static Future<EmptyResponse> saveObject(
       SqlConnection tx, UpdateWriteIntent request, Row intent) {
     var json = intent.getString("object");
@@ -228,7 +233,7 @@ public final class WriteIntentRepository {
       return Future.succeededFuture(new EmptyResponse());
     }
     return TreeObjectRepository.save(
-        tx, new TreeObjectSaved(request.tree(), request.key(), object));
+        tx, new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
   }
 
   /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
@@ -297,7 +302,8 @@ public final class WriteIntentRepository {
         Database.run(
                 tx,
                 "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
-                    + " RETURNING journaled, kind, pending_replicas ->> 'object' AS object",
+                    + " RETURNING journaled, "
+                    + OUTCOME_COLUMNS,
                 request.tree(),
                 request.key(),
                 SqlIds.uuid(request.id()))
@@ -347,7 +353,9 @@ public final class WriteIntentRepository {
     return db.inTransaction(tx ->
         Database.run(
                 tx,
-                "SELECT kind, pending_replicas ->> 'object' AS object FROM tree_write_intent"
+                "SELECT "
+                    + OUTCOME_COLUMNS
+                    + " FROM tree_write_intent"
                     + " WHERE tree = $1 AND key = $2 AND intent_id = $3 FOR UPDATE",
                 request.tree(),
                 request.key(),
@@ -412,7 +420,7 @@ public final class WriteIntentRepository {
   }
 
   private static String toJson(List<StoredReplica> replicas) {
-    return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null));
+    return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null, null));
   }
 
   /// Deletes the key's intent regardless of its id, because a superseded intent logs no completion.

@@ -22,6 +22,7 @@ import io.kintsugi.common.Utf8Order;
 import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.ShardLocation;
 import io.vertx.core.Future;
@@ -293,7 +294,10 @@ public final class CommitTransaction {
                 StoredObjectMapper.toStored(newVersion.info()),
                 StoredObjectMapper.toStored(request.segments()),
                 newVersion.nullVersion(),
-                deleted.stream().map(SqlIds::hex).toList()));
+                deleted.stream().map(SqlIds::hex).toList(),
+                request.event() == null || request.event() == BucketEventType.PUT
+                    ? null
+                    : request.event().label()));
     sequencer.addVersion(newVersion);
     deleted.forEach(sequencer::deleteVersion);
     return position;

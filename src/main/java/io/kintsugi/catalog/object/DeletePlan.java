@@ -13,6 +13,7 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -45,6 +46,7 @@ public final class DeletePlan {
   private final String bucketName;
   private final LockedBucket bucket;
   private final Instant now;
+  private final boolean expiry;
   private final Supplier<UUID> idGenerator;
   private final Map<String, KeyState> keys = new LinkedHashMap<>();
   private final Set<UUID> deleted = new LinkedHashSet<>();
@@ -53,7 +55,16 @@ public final class DeletePlan {
   private final List<DeletedKey> results = new ArrayList<>();
   private final ChangeSequencer sequencer = new ChangeSequencer();
 
-  DeletePlan(String bucketName, LockedBucket bucket, Instant now, Supplier<UUID> idGenerator) {
+  /// Starts an empty plan.
+  ///
+  /// @param expiry whether a lifecycle rule deletes the keys, which their bucket events tell
+  DeletePlan(
+      String bucketName,
+      LockedBucket bucket,
+      Instant now,
+      Supplier<UUID> idGenerator,
+      boolean expiry) {
+    this.expiry = expiry;
     this.bucketName = bucketName;
     this.bucket = bucket;
     this.now = now;
@@ -157,7 +168,14 @@ public final class DeletePlan {
     if (target != null) {
       var id = target.versionId();
       sequencer.addChange(
-          ChangeKind.OBJECT_DELETED, new VersionDeleted(bucketName, request.key(), SqlIds.hex(id)));
+          ChangeKind.OBJECT_DELETED,
+          new VersionDeleted(
+              bucketName,
+              request.key(),
+              SqlIds.hex(id),
+              null,
+              target.nullVersion(),
+              expiry ? BucketEventType.EXPIRY.label() : null));
       sequencer.deleteVersion(id);
       deleted.add(id);
       if (target.etag() == null) {
@@ -185,7 +203,8 @@ public final class DeletePlan {
               SqlIds.hex(marker.versionId()),
               now,
               transition.nullVersion(),
-              transition.deleted().stream().map(SqlIds::hex).toList()));
+              transition.deleted().stream().map(SqlIds::hex).toList(),
+              expiry ? BucketEventType.EXPIRY_MARKER.label() : null));
       sequencer.addVersion(marker);
       transition.deleted().forEach(sequencer::deleteVersion);
       deleted.addAll(transition.deleted());

@@ -123,22 +123,24 @@ public final class ObjectDeleter {
                   if (bucket == null) {
                     throw CatalogErrors.bucketNotFound(request.bucket());
                   }
-                  return planAndExecute(tx, bucket, request)
+                  return planAndExecute(tx, bucket, request, /* expiry= */ false)
                       .map(result -> requireInTime(result, receivedNanos));
                 }))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit());
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
+  ///
+  /// @param expiry whether a lifecycle rule deletes the keys
   public Future<DeleteResult> planAndExecute(
-      SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
     var heads = ObjectRowMapper.lockHeads(tx, keys(request));
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
     var noncurrent = Database.run(tx, FIND_NONCURRENT, requestedVersionIds(request), bucket.id());
     return Future.all(heads, noncurrentNulls, noncurrent)
         .compose(_ -> {
           var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
-          var plan = new DeletePlan(request.bucket(), bucket, now, this::newMarkerId);
+          var plan = new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry);
           heads
               .result()
               .forEach(

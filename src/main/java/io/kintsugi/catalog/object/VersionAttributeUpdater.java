@@ -2,6 +2,7 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributeEvent;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -9,13 +10,17 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.sql.MisdirectedRowException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /// Changes the attributes of an object version under the lock of its key.
@@ -82,10 +87,34 @@ public final class VersionAttributeUpdater {
     if (attributes.equals(info.attributes())) {
       return Future.succeededFuture(head);
     }
-    var change = new AttributesSet(head.bucket(), head.key(), head.versionId(), attributes);
+    var change =
+        new AttributesSet(
+            head.bucket(), head.key(), head.versionId(), attributes, toEvent(request, head));
     return apply(tx, change)
         .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.VERSION_ATTRIBUTES_SET, change))
         .map(head);
+  }
+
+  private static AttributeEvent toEvent(UpdateVersionAttributes request, ObjectHead head) {
+    var info = head.info().withAttributes(Map.of());
+    return new AttributeEvent(
+        eventTypeOf(request).label(),
+        !head.versionId().equals(head.publicId()),
+        StoredObjectMapper.toStored(info));
+  }
+
+  private static BucketEventType eventTypeOf(UpdateVersionAttributes request) {
+    if (request.removedPrefixes().contains(VersionAttributes.TAG_PREFIX)) {
+      return request.values().isEmpty()
+          ? BucketEventType.DELETE_TAGGING
+          : BucketEventType.PUT_TAGGING;
+    }
+    if (request.removedPrefixes().contains(VersionAttributes.RETENTION_PREFIX)) {
+      return BucketEventType.PUT_RETENTION;
+    }
+    return request.values().containsKey(VersionAttributes.LEGAL_HOLD)
+        ? BucketEventType.PUT_LEGAL_HOLD
+        : BucketEventType.PUT_ACL;
   }
 
   public static Future<?> apply(SqlConnection tx, AttributesSet change) {

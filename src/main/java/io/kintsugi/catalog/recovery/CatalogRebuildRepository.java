@@ -10,6 +10,7 @@ import io.kintsugi.catalog.db.MissingRowQuery;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.healqueue.UploadTasks;
+import io.kintsugi.catalog.notification.EventCollector;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.origin.RecordedOriginRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -58,7 +59,8 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                origin_definition, bucket_document,
                origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
-               heal_request, heal_request_task, tree_object, bucket_usage, journaled_row
+               heal_request, heal_request_task, tree_object, bucket_usage, journaled_row,
+               notification_cursor, notification_outbox, notification_status
       RESTART IDENTITY CASCADE
       """;
 
@@ -249,7 +251,12 @@ public final class CatalogRebuildRepository {
   public Future<EmptyResponse> restoreTables(RestoreTables request) {
     fence.requireFenced();
     return inRebuildTransaction(
-        db, request.epoch(), tx -> JournaledTables.restore(tx).map(new EmptyResponse()));
+        db,
+        request.epoch(),
+        tx ->
+            JournaledTables.restore(tx)
+                .compose(_ -> EventCollector.resumeAfterRebuild(tx))
+                .map(new EmptyResponse()));
   }
 
   public Future<UnknownWrites> findUnknownWrites(FindUnknownWrites request) {

@@ -6,6 +6,7 @@ import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import io.kintsugi.catalog.db.CatalogDatabases;
 import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.catalog.notification.EventCollector;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.vertx.core.Future;
 
@@ -14,7 +15,10 @@ public final class CatalogRecoveryHandlers {
   private CatalogRecoveryHandlers() {}
 
   public static void register(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, CatalogIntegrityMonitor integrity) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      EventCollector events) {
     dispatcher.handle(
         CatalogJournalContract.GET_JOURNAL_STATE, IGNORE_FENCE, dispatcher.changeLog()::getState);
     dispatcher.handle(
@@ -47,7 +51,9 @@ public final class CatalogRecoveryHandlers {
                               return page;
                             })));
     dispatcher.handle(
-        CatalogJournalContract.TRUNCATE_CHANGES, CHECK_FENCE, snapshots::truncateChanges);
+        CatalogJournalContract.TRUNCATE_CHANGES,
+        CHECK_FENCE,
+        request -> events.collect().compose(_ -> snapshots.truncateChanges(request)));
     // Uses the pool for long queries, because finishing a rebuild reads every shard location.
     var rebuild =
         new CatalogRebuildRepository(

@@ -25,6 +25,7 @@ public final class CatalogRetentionHandlers {
         request ->
             expirer
                 .expire(request)
+                .andThen(_ -> dispatcher.changeLog().announceEvents())
                 .compose(page ->
                     page.items().isEmpty() || request.dryRunRules() != null
                         ? Future.succeededFuture(page)

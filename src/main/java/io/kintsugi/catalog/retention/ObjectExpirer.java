@@ -163,7 +163,8 @@ public final class ObjectExpirer {
           var confirmed = expired.stream().filter(stillExpired::contains).toList();
           var deletes = confirmed.stream().map(ObjectExpirer::toDeleteKey).toList();
           return deleter
-              .planAndExecute(tx, bucket, new DeleteObjects(request.bucket(), deletes))
+              .planAndExecute(
+                  tx, bucket, new DeleteObjects(request.bucket(), deletes), /* expiry= */ true)
               .map(_ -> confirmed);
         });
   }

@@ -115,7 +115,7 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
       return body;
     }
 
-    private static String read(Path file) {
+    static String read(Path file) {
       try {
         return Files.readString(file).strip();
       } catch (IOException e) {

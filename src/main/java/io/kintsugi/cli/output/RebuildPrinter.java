@@ -21,6 +21,7 @@ public final class RebuildPrinter {
           Map.entry("policies", "Policies"),
           Map.entry("alert_rules", "Alert rules"),
           Map.entry("alert_channels", "Alert channels"),
+          Map.entry("notification_targets", "Event targets"),
           Map.entry("changes", "Journaled changes"));
 
   private static final Map<String, PhaseText> PHASES =

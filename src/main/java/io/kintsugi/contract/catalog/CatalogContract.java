@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ByteRange;
@@ -308,6 +309,7 @@ public final class CatalogContract {
   ///   it
   /// @param ageMillis how long ago the write began. A bucket that is younger counts as missing,
   ///   because the write was authorized for an earlier one of that name.
+  /// @param event the bucket event that the commit causes; null for a plain PUT
   public record CommitObject(
       String sessionId,
       String bucket,
@@ -316,9 +318,22 @@ public final class CatalogContract {
       ObjectInfo info,
       List<Segment> segments,
       WritePrecondition condition,
-      long ageMillis) {
+      long ageMillis,
+      @Nullable BucketEventType event) {
     public CommitObject {
       segments = List.copyOf(segments);
+    }
+
+    public CommitObject(
+        String sessionId,
+        String bucket,
+        String key,
+        String versionId,
+        ObjectInfo info,
+        List<Segment> segments,
+        WritePrecondition condition,
+        long ageMillis) {
+      this(sessionId, bucket, key, versionId, info, segments, condition, ageMillis, null);
     }
 
     public CommitObject(

@@ -28,7 +28,8 @@ public final class CatalogJournalContract {
           "access.app_user", "users",
           "access.credential", "credentials",
           "alert.rule", "alert_rules",
-          "alert.channel", "alert_channels");
+          "alert.channel", "alert_channels",
+          "notification_target", "notification_targets");
 
   /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =

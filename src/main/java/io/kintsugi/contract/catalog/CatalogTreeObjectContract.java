@@ -1,5 +1,6 @@
 package io.kintsugi.contract.catalog;
 
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.bus.RpcMethod;
@@ -55,7 +56,13 @@ public final class CatalogTreeObjectContract {
   /// Sets the metadata of a key.
   ///
   /// @param object null to remove it
-  public record SaveTreeObject(String tree, String key, @Nullable TreeObject object, long epoch) {}
+  /// @param event the bucket event that this causes; null unless a client has changed the key
+  public record SaveTreeObject(
+      String tree,
+      String key,
+      @Nullable TreeObject object,
+      long epoch,
+      @Nullable BucketEventType event) {}
 
   private CatalogTreeObjectContract() {}
 }

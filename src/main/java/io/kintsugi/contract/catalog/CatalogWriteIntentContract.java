@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -107,6 +108,7 @@ public final class CatalogWriteIntentContract {
   /// @param processInstanceId the id of that node's process, or null if unknown
   /// @param epoch the epoch of that node's tree writer lease
   /// @param info the metadata that the key gets if the write takes effect; null for a delete
+  /// @param event the bucket event that is due once it has taken effect, if any
   public record OpenWriteIntent(
       String id,
       String tree,
@@ -119,7 +121,8 @@ public final class CatalogWriteIntentContract {
       String node,
       @Nullable String processInstanceId,
       long epoch,
-      @Nullable ObjectInfo info) {
+      @Nullable ObjectInfo info,
+      @Nullable BucketEventType event) {
     public OpenWriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);
     }

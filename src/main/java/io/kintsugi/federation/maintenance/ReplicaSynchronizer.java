@@ -309,7 +309,7 @@ public final class ReplicaSynchronizer {
     }
     var object = version.toObject(key, version.info());
     return intents.saveObject(
-        tree, key, new TreeObject(key, object.info(), sha256, object.modifiedTimes(), false));
+        tree, key, new TreeObject(key, object.info(), sha256, object.modifiedTimes(), false), null);
   }
 
   /// A key being synchronized, and the content that all its replicas should have.

@@ -8,6 +8,7 @@ import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
@@ -129,7 +130,7 @@ public final class TreeDirectoryWriter {
             createOnEnoughOrigins(tree, key, counterpart, candidates, created, rejected))
         .compose(_ -> {
           CrashPoint.TREE_DIRECTORY_CREATED.hit();
-          return intents.saveObject(tree, key, object);
+          return intents.saveObject(tree, key, object, request.eventOrPut());
         })
         .map(_ -> {
           intents.publishChange(tree.name(), key, EntryChange.WRITTEN);
@@ -195,7 +196,8 @@ public final class TreeDirectoryWriter {
           return removeIfEmpty(key, state.sources(), false)
               .compose(removed ->
                   intents
-                      .saveObject(tree, key, null)
+                      .saveObject(
+                          tree, key, null, state.marker() == null ? null : BucketEventType.DELETE)
                       .compose(_ -> pruneParents(tree, key, removed)))
               .map(_ -> {
                 intents.publishChange(tree.name(), key, EntryChange.DELETED);

@@ -137,9 +137,11 @@ public final class TreeFileDeleter {
             }
           }
           boolean existed = !replicaSet.overlay().visible().isEmpty();
+          boolean mayExist =
+              existed || (!replicaSet.unreachable().isEmpty() && !hasTombstone(replicaSet));
           return intents
               .resolveLocations(tree, key, replicaSet, Set.of())
-              .compose(locations -> intents.recordDelete(tree, key, locations))
+              .compose(locations -> intents.recordDelete(tree, key, mayExist, locations))
               .compose(intent -> {
                 CrashPoint.TREE_DELETE_RECORDED.hit();
                 return removeReplicas(

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.StoredHeaders;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -180,7 +181,7 @@ public final class TreeFileWriter {
                         FailureReason.KEY_BUSY);
                   }
                   return intents
-                      .saveObject(tree, key, object)
+                      .saveObject(tree, key, object, BucketEventType.COPY)
                       .map(_ -> {
                         intents.publishChange(tree.name(), key, EntryChange.WRITTEN);
                         return version.withObjects(List.of(object)).toEntry(key, null);
@@ -355,7 +356,12 @@ public final class TreeFileWriter {
                 .compose(_ -> intents.resolveLocations(tree, request.key(), replicaSet, targets))
                 .compose(locations ->
                     intents.recordWrite(
-                        tree, request.key(), upload.hash().sha256(), info, locations))
+                        tree,
+                        request.key(),
+                        upload.hash().sha256(),
+                        info,
+                        request.eventOrPut(),
+                        locations))
                 .compose(intent -> {
                   CrashPoint.TREE_WRITE_RECORDED.hit();
                   return publish(intent, replicaSet);

@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.federation.lookup.FileLocator;
@@ -61,13 +62,22 @@ public final class WriteIntentClient {
   }
 
   Future<WriteIntent> recordWrite(
-      Tree tree, String key, String sha256, ObjectInfo info, List<PendingReplica> locations) {
-    return create(tree, key, IntentKind.WRITTEN, sha256, info, true, locations);
+      Tree tree,
+      String key,
+      String sha256,
+      ObjectInfo info,
+      BucketEventType event,
+      List<PendingReplica> locations) {
+    return create(tree, key, IntentKind.WRITTEN, sha256, info, event, true, locations);
   }
 
   /// Records a tombstone. From then on the key counts as deleted, whatever the origins contain.
-  Future<WriteIntent> recordDelete(Tree tree, String key, List<PendingReplica> locations) {
-    return create(tree, key, IntentKind.DELETED, null, null, false, locations);
+  ///
+  /// @param mayExist false if the key is known to be absent, so that no bucket event is due
+  Future<WriteIntent> recordDelete(
+      Tree tree, String key, boolean mayExist, List<PendingReplica> locations) {
+    var event = mayExist ? BucketEventType.DELETE : null;
+    return create(tree, key, IntentKind.DELETED, null, null, event, false, locations);
   }
 
   private Future<WriteIntent> create(
@@ -76,6 +86,7 @@ public final class WriteIntentClient {
       IntentKind kind,
       @Nullable String sha256,
       @Nullable ObjectInfo info,
+      @Nullable BucketEventType event,
       boolean open,
       List<PendingReplica> locations) {
     var hex = HexFormat.of();
@@ -95,7 +106,8 @@ public final class WriteIntentClient {
                 env.node(),
                 env.processId(),
                 env.epoch(),
-                info));
+                info,
+                event));
   }
 
   /// Stores the locations that remain to be updated, or completes the intent if there are none.
@@ -123,11 +135,14 @@ public final class WriteIntentClient {
   }
 
   /// Replaces the metadata of a key, or removes it if `object` is null.
-  public Future<EmptyResponse> saveObject(Tree tree, String key, @Nullable TreeObject object) {
+  ///
+  /// @param event null unless a client has changed the key
+  public Future<EmptyResponse> saveObject(
+      Tree tree, String key, @Nullable TreeObject object, @Nullable BucketEventType event) {
     return env.bus()
         .request(
             CatalogTreeObjectContract.SAVE_TREE_OBJECT,
-            new SaveTreeObject(tree.name(), key, object, env.epoch()));
+            new SaveTreeObject(tree.name(), key, object, env.epoch(), event));
   }
 
   Future<EmptyResponse> undo(WriteIntent intent) {

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.model.BodyChecksum;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.StoredHeaders;
@@ -52,11 +53,13 @@ public final class ObjectCommitter {
   /// Commits an object.
   ///
   /// @param checksum a checksum that was not known when the write started, or null
+  /// @param event the bucket event that the commit causes; null for a plain PUT
   public Future<ObjectStored> commitObject(
       WriteJob job,
       ObjectDataWriter.WriteResult result,
       @Nullable BodyChecksum checksum,
       WritePrecondition condition,
+      @Nullable BucketEventType event,
       WriteSession.Reservation reservation,
       BooleanSupplier callerWaiting) {
     var info =
@@ -78,7 +81,8 @@ public final class ObjectCommitter {
             VersionAttributes.fromFooterHeaders(info),
             result.segments(),
             condition,
-            Duration.ofNanos(env.nanos() - job.startNanos()).toMillis());
+            Duration.ofNanos(env.nanos() - job.startNanos()).toMillis(),
+            event);
     return commitWithRetry(
             job,
             reservation,

@@ -49,6 +49,14 @@ public final class S3Authorizer {
       case S3Operation.GetBucketCors op -> bucket(S3Action.GET_BUCKET_CORS, op.bucket());
       case S3Operation.PutBucketCors op -> bucket(S3Action.PUT_BUCKET_CORS, op.bucket());
       case S3Operation.DeleteBucketCors op -> bucket(S3Action.PUT_BUCKET_CORS, op.bucket());
+      case S3Operation.GetBucketNotification op ->
+          bucket(S3Action.GET_BUCKET_NOTIFICATION, op.bucket());
+      case S3Operation.PutBucketNotification op ->
+          bucket(S3Action.PUT_BUCKET_NOTIFICATION, op.bucket());
+      case S3Operation.ListenBucketNotification op ->
+          bucket(S3Action.LISTEN_BUCKET_NOTIFICATION, op.bucket());
+      // Each event is authorized as a ListenBucketNotification on its bucket.
+      case S3Operation.ListenNotification _ -> List.of();
       case S3Operation.GetBucketLocation op -> bucket(S3Action.GET_BUCKET_LOCATION, op.bucket());
       case S3Operation.GetBucketVersioning op ->
           bucket(S3Action.GET_BUCKET_VERSIONING, op.bucket());
@@ -116,7 +124,6 @@ public final class S3Authorizer {
     return switch (setting) {
       case ACCELERATE -> S3Action.GET_ACCELERATE;
       case LOGGING -> S3Action.GET_BUCKET_LOGGING;
-      case NOTIFICATION -> S3Action.GET_BUCKET_NOTIFICATION;
       case REPLICATION -> S3Action.GET_REPLICATION;
       case REQUEST_PAYMENT -> S3Action.GET_REQUEST_PAYMENT;
       case WEBSITE -> S3Action.GET_BUCKET_WEBSITE;

@@ -282,10 +282,10 @@ public record SigV4Signature(
     }
   }
 
+  /// MinIO's clients do not sort the values of a repeated parameter, such as `events`.
   void checkSignature(S3RequestHead head, String payload, byte[] signingKey) {
-    var request = canonicalRequest(head, payload);
-    var expected = SigV4.sign(signingKey, stringToSign(request));
-    if (!Digests.constantTimeEquals(expected, signature)) {
+    if (!signs(canonicalRequest(head, payload), signingKey)
+        && !signs(canonicalRequest(head, payload, /* sortValues= */ false), signingKey)) {
       // Like S3, return the canonical request to help clients debug their signing.
       throw new S3GatewayException(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
@@ -298,18 +298,32 @@ public record SigV4Signature(
     }
   }
 
+  private boolean signs(String canonicalRequest, byte[] signingKey) {
+    return Digests.constantTimeEquals(
+        SigV4.sign(signingKey, stringToSign(canonicalRequest)), signature);
+  }
+
   public String stringToSign(String canonicalRequest) {
     return SigV4.stringToSign(timestamp, scope, canonicalRequest);
   }
 
   public String canonicalRequest(S3RequestHead head, String payload) {
+    return canonicalRequest(head, payload, /* sortValues= */ true);
+  }
+
+  private String canonicalRequest(S3RequestHead head, String payload, boolean sortValues) {
     var params =
         head.params().stream()
             .filter(param -> !param.name().equals("X-Amz-Signature"))
             .map(param -> Map.entry(param.name(), param.value()));
     var path = SigV4.uriEncode(head.path(), true);
     return SigV4.canonicalRequest(
-        head.method(), path, SigV4.canonicalQuery(params), signedHeaders, head::header, payload);
+        head.method(),
+        path,
+        SigV4.canonicalQuery(params, sortValues),
+        signedHeaders,
+        head::header,
+        payload);
   }
 
   private static String timestampOf(S3RequestHead head) {

@@ -101,6 +101,9 @@ record S3ConditionValues(
 
   @Override
   public @Nullable Listing listing() {
+    if (operation instanceof S3Operation.ListenBucketNotification listen) {
+      return new Listing(listen.options().literalPrefix(), "", Integer.MAX_VALUE);
+    }
     var options =
         switch (operation) {
           case S3Operation.ListObjectsV1 list -> list.listOptions();
@@ -145,6 +148,9 @@ record S3ConditionValues(
 
   /// The listing that decides whether a missing key is revealed has that key as its prefix.
   private List<String> listParameter(String name) {
+    if (operation instanceof S3Operation.ListenBucketNotification listen) {
+      return optional(name.equals("prefix") ? listen.options().literalPrefix() : null);
+    }
     if (listing() != null) {
       return optional(head.param(name));
     }

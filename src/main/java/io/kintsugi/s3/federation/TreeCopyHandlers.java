@@ -186,7 +186,8 @@ public final class TreeCopyHandlers {
                 sink.offer(),
                 NewVersionAttributes.of(context),
                 encryption,
-                context.caller()))
+                context.caller(),
+                context.creationEvent()))
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
           RequestEncryption.addResponseHeaders(context, stored.info());

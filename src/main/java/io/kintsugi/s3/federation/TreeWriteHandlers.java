@@ -76,7 +76,14 @@ public final class TreeWriteHandlers {
             sink,
             TreeWriteContract.PUT_ENTRY,
             new PutEntry(
-                bucket, key, info.sizeBytes(), condition, info, sink.offer(), context.caller()));
+                bucket,
+                key,
+                info.sizeBytes(),
+                condition,
+                info,
+                sink.offer(),
+                context.caller(),
+                context.creationEvent()));
   }
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {

@@ -90,7 +90,8 @@ public final class PutHandlers {
                             sink.offer(),
                             attributes,
                             encryption,
-                            context.caller()))
+                            context.caller(),
+                            context.creationEvent()))
                     .map(stored -> {
                       VersionStateHeaders.addExpiration(context, put.key(), stored.info());
                       addVersionHeader(context.exchange(), stored.publicId());

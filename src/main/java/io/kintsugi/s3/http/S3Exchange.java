@@ -310,6 +310,19 @@ public final class S3Exchange {
     }
   }
 
+  /// Starts a 200 response of unknown length. Returns false if the client has disconnected.
+  public boolean tryStartStream(String contentType) {
+    if (!tryStartResponse(200)) {
+      return false;
+    }
+    putHeader("Content-Type", contentType);
+    putHeader("Cache-Control", "no-cache");
+    // Keeps nginx from buffering the response.
+    putHeader("X-Accel-Buffering", "no");
+    response().setChunked(true);
+    return true;
+  }
+
   /// Sends status 200 on the first call and a space on each later one.
   void sendKeepAlive() {
     if (tryStartResponse(200)) {
@@ -386,7 +399,7 @@ public final class S3Exchange {
   }
 
   /// Closes the connection so that the client cannot mistake a partial response for a complete one.
-  void abort() {
+  public void abort() {
     ChannelAccess.forceClose(request.connection());
   }
 

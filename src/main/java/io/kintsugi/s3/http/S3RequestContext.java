@@ -1,6 +1,7 @@
 package io.kintsugi.s3.http;
 
 import io.kintsugi.common.SigV4;
+import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.PayloadSigningMode;
@@ -25,6 +26,15 @@ public record S3RequestContext(
   /// Returns the access key, by which transfers share memory. It is empty for an anonymous request.
   public String caller() {
     return authenticated.principal().credentialId();
+  }
+
+  /// Returns the bucket event of a request that creates an object. The head of a form upload is
+  /// that of a PUT, so the method is taken from the wire.
+  public BucketEventType creationEvent() {
+    if (exchange.request().method().name().equals("POST")) {
+      return head().hasParam("uploadId") ? BucketEventType.COMPLETE_UPLOAD : BucketEventType.POST;
+    }
+    return head().header("x-amz-copy-source") == null ? BucketEventType.PUT : BucketEventType.COPY;
   }
 
   /// Returns the URL of the request without its query, in the client's addressing style.

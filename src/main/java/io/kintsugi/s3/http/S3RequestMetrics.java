@@ -85,6 +85,8 @@ public final class S3RequestMetrics {
       case S3Operation.CompleteUpload _ -> "CompleteMultipartUpload";
       case S3Operation.AbortUpload _ -> "AbortMultipartUpload";
       case S3Operation.ListUploads _ -> "ListMultipartUploads";
+      case S3Operation.GetBucketNotification _ -> "GetBucketNotificationConfiguration";
+      case S3Operation.PutBucketNotification _ -> "PutBucketNotificationConfiguration";
       default -> operation.getClass().getSimpleName();
     };
   }

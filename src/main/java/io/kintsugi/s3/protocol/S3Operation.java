@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.core.Pure;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,29 @@ public sealed interface S3Operation {
   record PutBucketCors(String bucket) implements BucketCors {}
 
   record DeleteBucketCors(String bucket) implements BucketCors {}
+
+  /// An operation on the events of a bucket or tree, or of all of them.
+  sealed interface Notification extends S3Operation {}
+
+  record GetBucketNotification(String bucket) implements Notification {}
+
+  record PutBucketNotification(String bucket) implements Notification {}
+
+  /// MinIO's stream of the events of a bucket.
+  record ListenBucketNotification(String bucket, ListenOptions options) implements Notification {}
+
+  /// MinIO's stream of the events of all buckets.
+  record ListenNotification(ListenOptions options) implements Notification {}
+
+  /// The parameters of an event stream.
+  ///
+  /// @param pingSeconds the interval of empty records, or null for spaces at the default interval
+  record ListenOptions(EventFilter filter, @Nullable Integer pingSeconds) {
+    /// Returns the text that every selected key starts with.
+    public String literalPrefix() {
+      return filter.prefix().split("\\*", -1)[0];
+    }
+  }
 
   /// Queries a bucket configuration that Kintsugi does not support.
   record GetBucketSetting(String bucket, Setting setting) implements S3Operation {}
@@ -193,7 +217,6 @@ public sealed interface S3Operation {
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
     LOGGING("logging", "BucketLoggingStatus", null),
-    NOTIFICATION("notification", "NotificationConfiguration", null),
     REPLICATION("replication", null, S3ErrorCode.NO_SUCH_REPLICATION),
     REQUEST_PAYMENT("requestPayment", "RequestPaymentConfiguration", null),
     WEBSITE("website", null, S3ErrorCode.NO_SUCH_WEBSITE);

@@ -1,5 +1,8 @@
 package io.kintsugi.s3.protocol;
 
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.core.Pure;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +59,23 @@ public final class S3OperationParser {
           "website",
           "append");
 
+  /// What selects another operation on a bucket or the service in MinIO or Ceph. Unlike Amazon's
+  /// sub-resources, these are not part of a Version 2 signature, and mean nothing on an object.
+  private static final Set<String> BUCKET_EXTENSIONS =
+      Set.of(
+          "events",
+          "replication-check",
+          "replication-metrics",
+          "replication-reset",
+          "replication-reset-status",
+          "metadataAnnotationTable",
+          "mdsearch",
+          "usage",
+          "Action");
+
+  /// The same for objects.
+  private static final Set<String> OBJECT_EXTENSIONS = Set.of("lambdaArn", "annotation");
+
   private static final Set<String> VERSION_STATE_RESOURCES =
       Set.of("tagging", "retention", "legal-hold");
 
@@ -86,14 +106,18 @@ public final class S3OperationParser {
   }
 
   private static S3Operation parseServiceOperation(S3RequestHead head) {
-    if (head.method().equals("GET") && findSubResource(head) == null) {
+    var subResource = findSubResource(head, BUCKET_EXTENSIONS);
+    if (head.method().equals("GET") && subResource == null) {
       return new S3Operation.ListBuckets();
+    }
+    if (head.method().equals("GET") && "events".equals(subResource)) {
+      return new S3Operation.ListenNotification(parseListenOptions(head));
     }
     throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
   }
 
   private static S3Operation parseBucketOperation(S3RequestHead head, String bucket) {
-    var subResource = findSubResource(head);
+    var subResource = findSubResource(head, BUCKET_EXTENSIONS);
     var accessOperation = AccessOperationParser.parse(head.method(), subResource, bucket);
     if (accessOperation != null) {
       return accessOperation;
@@ -121,6 +145,15 @@ public final class S3OperationParser {
         case "GET" -> new S3Operation.GetBucketLifecycle(bucket);
         case "PUT" -> new S3Operation.PutBucketLifecycle(bucket);
         case "DELETE" -> new S3Operation.DeleteBucketLifecycle(bucket);
+        default -> throw notImplemented(subResource);
+      };
+    }
+    if ("notification".equals(subResource) || "events".equals(subResource)) {
+      return switch (head.method() + " " + subResource) {
+        case "GET notification" -> new S3Operation.GetBucketNotification(bucket);
+        case "PUT notification" -> new S3Operation.PutBucketNotification(bucket);
+        case "GET events" ->
+            new S3Operation.ListenBucketNotification(bucket, parseListenOptions(head));
         default -> throw notImplemented(subResource);
       };
     }
@@ -194,7 +227,7 @@ public final class S3OperationParser {
   }
 
   private static S3Operation parseObjectOperation(S3RequestHead head, String bucket, String key) {
-    var subResource = findSubResource(head);
+    var subResource = findSubResource(head, OBJECT_EXTENSIONS);
     if (subResource != null && VERSION_STATE_RESOURCES.contains(subResource)) {
       return parseVersionState(head, bucket, key, subResource);
     }
@@ -295,7 +328,7 @@ public final class S3OperationParser {
   /// Returns whether the request is a PostObject, whose operation follows from its body.
   public static boolean isFormUpload(S3RequestHead head, @Nullable String hostBucket) {
     return head.method().equals("POST")
-        && findSubResource(head) == null
+        && findSubResource(head, BUCKET_EXTENSIONS) == null
         && head.path().matches(hostBucket == null ? "/[^/]+/?" : "/");
   }
 
@@ -305,12 +338,12 @@ public final class S3OperationParser {
   }
 
   /// `uploadId` takes precedence over `partNumber`.
-  private static @Nullable String findSubResource(S3RequestHead head) {
+  private static @Nullable String findSubResource(S3RequestHead head, Set<String> extensions) {
     if (head.hasParam("uploadId")) {
       return "uploadId";
     }
     for (var param : head.params()) {
-      if (SUB_RESOURCES.contains(param.name())) {
+      if (SUB_RESOURCES.contains(param.name()) || extensions.contains(param.name())) {
         return param.name();
       }
     }
@@ -341,6 +374,24 @@ public final class S3OperationParser {
         emptyToNull(head.param("delimiter")),
         Math.min(MAX_PAGE_SIZE, parseInt(head, maxParam, MAX_PAGE_SIZE)),
         urlEncoded(head));
+  }
+
+  private static S3Operation.ListenOptions parseListenOptions(S3RequestHead head) {
+    var filter =
+        new EventFilter(
+            head.params().stream()
+                .filter(param -> param.name().equals("events"))
+                .map(S3RequestHead.Param::value)
+                .toList(),
+            requireNonNullElse(head.param("prefix"), ""),
+            requireNonNullElse(head.param("suffix"), ""));
+    var problem = filter.findProblem();
+    if (problem != null) {
+      throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, problem + ".");
+    }
+    return new S3Operation.ListenOptions(
+        filter,
+        head.hasParam("ping") ? Integer.valueOf(Math.max(1, parseInt(head, "ping", 1))) : null);
   }
 
   private static boolean urlEncoded(S3RequestHead head) {

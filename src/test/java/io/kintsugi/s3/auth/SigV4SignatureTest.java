@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -96,6 +97,31 @@ class SigV4SignatureTest {
   void acceptsQueryExamples(String target, String signature) {
     assertAccepted(
         head("GET", target, "host;x-amz-content-sha256;x-amz-date", signature, Map.of()));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"events=a&events=b", "events=b&events=a"})
+  void acceptsRepeatedParameterSignedInSortedOrGivenOrder(String signedQuery) {
+    var signed = "host;x-amz-content-sha256;x-amz-date";
+    var target = "/?events=b&events=a";
+    var unsigned = head("GET", target, signed, "", Map.of());
+    var request =
+        SigV4.canonicalRequest(
+            "GET",
+            "/",
+            signedQuery,
+            List.of(signed.split(";", -1)),
+            unsigned::header,
+            Digests.EMPTY_SHA256);
+    var signature =
+        SigV4.sign(
+            CREDENTIALS.signingKey("20130524", REGION),
+            SigV4.stringToSign("20130524T000000Z", "20130524/us-east-1/s3/aws4_request", request));
+    assertAccepted(head("GET", target, signed, signature, Map.of()));
+    assertRejected(
+        head("GET", target + "&events=c", signed, signature, Map.of()),
+        SIGNED_AT,
+        S3ErrorCode.SIGNATURE_DOES_NOT_MATCH);
   }
 
   private static S3RequestHead presigned() {

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.changelog.format;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
@@ -9,10 +10,11 @@ import org.jspecify.annotations.Nullable;
 /// The bodies of changes to versions, multipart uploads and write sessions.
 
 public final class ObjectChanges {
-  /// A committed object. The last two members are null in entries that predate versioning.
+  /// A committed object. The last three members are null in entries that predate versioning.
   ///
   /// @param nullVersion whether it was written while versioning was off
   /// @param deletedVersionIds the versions it overwrote
+  /// @param event the label of its bucket event; null for a plain PUT
   public record ObjectCommitted(
       String bucket,
       String key,
@@ -20,36 +22,64 @@ public final class ObjectChanges {
       StoredObjectInfo info,
       List<StoredSegment> segments,
       @Nullable Boolean nullVersion,
-      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {}
+      @JsonProperty("died") @Nullable List<String> deletedVersionIds,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {
+    public ObjectCommitted(
+        String bucket,
+        String key,
+        String versionId,
+        StoredObjectInfo info,
+        List<StoredSegment> segments,
+        @Nullable Boolean nullVersion,
+        @Nullable List<String> deletedVersionIds) {
+      this(bucket, key, versionId, info, segments, nullVersion, deletedVersionIds, null);
+    }
+  }
 
   /// A new delete marker.
   ///
   /// @param nullVersion whether it was added while versioning was suspended
   /// @param deletedVersionIds the versions it overwrote
+  /// @param event the label of its bucket event; null unless the object has expired
   public record DeleteMarkerAdded(
       String bucket,
       String key,
       String versionId,
       Instant created,
       boolean nullVersion,
-      @JsonProperty("died") List<String> deletedVersionIds) {}
+      @JsonProperty("died") List<String> deletedVersionIds,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {}
 
   /// A deleted version or delete marker.
   ///
   /// @param unused always null
+  /// @param nullVersion whether it was written while versioning was off, if that is known
+  /// @param event the label of its bucket event; null unless the version has expired
   public record VersionDeleted(
       String bucket,
       String key,
       String versionId,
-      @JsonProperty("wanted") @Nullable String unused) {
+      @JsonProperty("wanted") @Nullable String unused,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean nullVersion,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {
     public VersionDeleted(String bucket, String key, String versionId) {
-      this(bucket, key, versionId, null);
+      this(bucket, key, versionId, null, null, null);
     }
   }
 
   /// All attributes that a version has after a change.
   public record AttributesSet(
-      String bucket, String key, String versionId, Map<String, String> attributes) {}
+      String bucket,
+      String key,
+      String versionId,
+      Map<String, String> attributes,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable AttributeEvent event) {}
+
+  /// What the bucket event of an [AttributesSet] tells, since the version may be gone by then.
+  ///
+  /// @param type the label of the event
+  /// @param info without attributes
+  public record AttributeEvent(String type, boolean nullVersion, StoredObjectInfo info) {}
 
   public record UploadCreated(
       String uploadId, String bucket, String key, StoredObjectInfo info, Instant created) {}
@@ -70,7 +100,7 @@ public final class ObjectChanges {
 
   public record StoredChecksum(String algorithm, String value) {}
 
-  /// A completed upload. The last two members are as in [ObjectCommitted].
+  /// A completed upload. `nullVersion` and `deletedVersionIds` are as in [ObjectCommitted].
   public record UploadCompleted(
       String bucket,
       String key,

@@ -42,7 +42,13 @@ public final class TreeChanges {
   public record TreeDropped(String name) {}
 
   /// The metadata of a file; a null `object` removes it.
-  public record TreeObjectSaved(String tree, String key, @Nullable StoredTreeObject object) {}
+  ///
+  /// @param event the label of its bucket event; null if no client has made the change
+  public record TreeObjectSaved(
+      String tree,
+      String key,
+      @Nullable StoredTreeObject object,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {}
 
   /// The column `tree_object.body`.
   public record StoredTreeObject(
@@ -71,11 +77,13 @@ public final class TreeChanges {
   ///
   /// @param node the node working on the intent, or null if there is none or it is unknown
   /// @param object the metadata of an open write, otherwise null
+  /// @param event the label of the bucket event that is due when the intent takes effect
   public record StoredReplicas(
       @JsonProperty("places") List<StoredReplica> replicas,
       @Nullable String node,
       @JsonProperty("life") @Nullable String processInstanceId,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredTreeObject object) {}
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredTreeObject object,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {}
 
   public record StoredReplica(
       String originId,

@@ -1,0 +1,140 @@
+package io.kintsugi.catalog.notification;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
+import io.kintsugi.catalog.changelog.format.StoredObjectInfo;
+import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
+import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.notification.BucketEvent;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.Pure;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Derives the bucket event of an entry in the change log. Repairs, restriping and all other
+/// internal work have kinds of their own, which yield none.
+@Pure
+final class ChangeEventMapper {
+  /// The kinds that can yield an event.
+  static final List<ChangeKind> KINDS =
+      List.of(
+          ChangeKind.OBJECT_COMMITTED,
+          ChangeKind.UPLOAD_COMPLETED,
+          ChangeKind.OBJECT_DELETED,
+          ChangeKind.DELETE_MARKER_ADDED,
+          ChangeKind.VERSION_ATTRIBUTES_SET,
+          ChangeKind.TREE_OBJECT_SAVED,
+          ChangeKind.BUCKET_CREATED,
+          ChangeKind.BUCKET_DELETED,
+          ChangeKind.TREE_DROPPED);
+
+  /// The other stored headers include the parameters of encryption.
+  private static final Set<String> PUBLIC_HEADERS =
+      Set.of(
+          "cache-control",
+          "content-disposition",
+          "content-encoding",
+          "content-language",
+          "expires");
+
+  /// What the bodies of all changes to versions have in common. Their segments and parts, which are
+  /// most of the text, are not decoded.
+  record VersionChange(
+      String bucket,
+      String key,
+      String versionId,
+      @Nullable Boolean nullVersion,
+      @Nullable StoredObjectInfo info,
+      @Nullable String event) {}
+
+  record NamedChange(String name) {}
+
+  private final long seq;
+  private final Instant time;
+  private final String body;
+
+  private ChangeEventMapper(long seq, Instant time, String body) {
+    this.seq = seq;
+    this.time = time;
+    this.body = body;
+  }
+
+  /// Returns null if the change has no event, or belongs to an internal bucket.
+  static @Nullable BucketEvent toEvent(long seq, ChangeKind kind, Instant time, String body) {
+    var event = new ChangeEventMapper(seq, time, body).map(kind);
+    return event == null || event.bucket().startsWith(".") ? null : event;
+  }
+
+  private @Nullable BucketEvent map(ChangeKind kind) {
+    return switch (kind) {
+      case OBJECT_COMMITTED -> ofVersion(BucketEventType.PUT);
+      case UPLOAD_COMPLETED -> ofVersion(BucketEventType.COMPLETE_UPLOAD);
+      case OBJECT_DELETED -> ofVersion(BucketEventType.DELETE);
+      case DELETE_MARKER_ADDED -> ofVersion(BucketEventType.DELETE_MARKER);
+      case VERSION_ATTRIBUTES_SET -> ofAttributes();
+      case TREE_OBJECT_SAVED -> ofFile();
+      case BUCKET_CREATED -> ofBucket(BucketEventType.BUCKET_CREATED);
+      case BUCKET_DELETED, TREE_DROPPED -> ofBucket(BucketEventType.BUCKET_REMOVED);
+      default -> null;
+    };
+  }
+
+  private @Nullable BucketEvent ofVersion(BucketEventType usualType) {
+    var change = JsonCodec.decode(body, VersionChange.class);
+    return create(
+        requireNonNullElse(change.event(), usualType.label()),
+        change.bucket(),
+        change.key(),
+        Boolean.FALSE.equals(change.nullVersion()) ? change.versionId() : null,
+        change.info());
+  }
+
+  private @Nullable BucketEvent ofAttributes() {
+    var change = JsonCodec.decode(body, AttributesSet.class);
+    var event = change.event();
+    if (event == null) {
+      return null;
+    }
+    var versionId = event.nullVersion() ? null : change.versionId();
+    return create(event.type(), change.bucket(), change.key(), versionId, event.info());
+  }
+
+  private @Nullable BucketEvent ofFile() {
+    var change = JsonCodec.decode(body, TreeObjectSaved.class);
+    var info = change.object() == null ? null : change.object().info();
+    return change.event() == null
+        ? null
+        : create(change.event(), change.tree(), change.key(), null, info);
+  }
+
+  private BucketEvent ofBucket(BucketEventType type) {
+    var name = JsonCodec.decode(body, NamedChange.class).name();
+    return new BucketEvent(seq, type, time, name, "", null, null);
+  }
+
+  /// Returns null for a type that only a later release knows.
+  private @Nullable BucketEvent create(
+      String label,
+      String bucket,
+      String key,
+      @Nullable String versionId,
+      @Nullable StoredObjectInfo info) {
+    var content = info == null ? null : toContent(info);
+    return LabeledEnum.find(BucketEventType.class, label)
+        .map(type -> new BucketEvent(seq, type, time, bucket, key, versionId, content))
+        .orElse(null);
+  }
+
+  private static BucketEvent.Content toContent(StoredObjectInfo info) {
+    var headers = new HashMap<>(info.headers());
+    headers.keySet().retainAll(PUBLIC_HEADERS);
+    return new BucketEvent.Content(
+        info.sizeBytes(), info.etag(), info.contentType(), headers, info.metadata());
+  }
+}
