@@ -26,6 +26,7 @@ x-includes:
   - tasks.yaml
   - policy.yaml
   - retention.yaml
+  - imports.yaml
   - metrics.yaml
   - analytics.yaml
   - alerts.yaml

@@ -679,7 +679,7 @@ public final class KintsugiNode {
               .put("foundingDoubt", storeGuard.findFoundingDoubt());
       case "object" ->
           json.put("keyFile", keyFile(config).toString()).put("spoolDirectory", spoolDirectory());
-      case "scan", "heal" -> json.put("keyFile", keyFile(config).toString());
+      case "scan", "heal", "import" -> json.put("keyFile", keyFile(config).toString());
       case "member" ->
           json.put("startedAt", Instant.now().toString())
               .put("dataDir", config.dataDir().toString())

@@ -54,6 +54,7 @@ class ArchitectureTest {
           "heal",
           "policy",
           "retention",
+          "importer",
           "access",
           "metrics",
           "alert",
@@ -310,6 +311,7 @@ class ArchitectureTest {
             BASE + ".s3..",
             BASE + ".web..",
             BASE + ".driver..",
+            BASE + ".common.s3client..",
             BASE + ".alert.delivery..")
         .should()
         .dependOnClassesThat(

@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 /// MinIO with two parity shards and otherwise its default settings, as a side of the comparison.
 final class MinioStore implements ComparedStore {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final String ACCESS_KEY = "benchmark";
-  private static final String SECRET_KEY = UUID.randomUUID().toString();
+  static final String ACCESS_KEY = "benchmark";
+  static final String SECRET_KEY = UUID.randomUUID().toString();
   private static final int START_SECONDS = 90;
 
   private final String program;

@@ -274,6 +274,7 @@ public final class CatalogVerticle extends VerticleBase {
     CatalogObjectHandlers.register(dispatcher, databases, integrity, config);
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
+    ImportTaskRepository.register(dispatcher, db);
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
     CatalogGcHandlers.register(dispatcher, databases, integrity, config);

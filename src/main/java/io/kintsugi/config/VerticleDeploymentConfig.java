@@ -69,6 +69,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "metrics",
           "alert",
           "retention",
+          "import",
           "federation");
 
   /// Verticles that handle every byte of an object, and by default run on every event loop.

@@ -26,6 +26,7 @@ import io.kintsugi.rest.resource.GcResource;
 import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.IdentityResource;
+import io.kintsugi.rest.resource.ImportResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
 import io.kintsugi.rest.resource.NotificationResource;
@@ -102,6 +103,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new HealResource(env).routes());
     routes.addAll(new PolicyResource(env).routes());
     routes.addAll(new RetentionResource(env).routes());
+    routes.addAll(new ImportResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new CapacityResource(env).routes());

@@ -1,9 +1,11 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.contract.ImportContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
+import io.kintsugi.s3.handler.BucketSettingTranslator;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.ListenerShare;
@@ -44,6 +46,10 @@ public final class S3Verticle extends VerticleBase {
 
   private Future<Integer> listen(S3GatewayConfig config, String secret) {
     var env = VertxEnvironment.of(vertx, config());
+    env.bus()
+        .handle(
+            ImportContract.TRANSLATE_SETTING,
+            request -> env.compute(() -> BucketSettingTranslator.translate(request)));
     var configuredKey =
         config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
     var connections =

@@ -68,6 +68,7 @@ class AllCommandsTest {
             collect(name, command, invocations);
           }
         });
+    invocations.add("import start x --access-key a --secret-key-file " + directory.resolve("file"));
     invocations.add("backup --force " + directory.resolve("file"));
     try (var node = RecordingServer.http(200, RESPONSE)) {
       var environment = Map.of("KINTSUGI_URL", node.url(), "XDG_CONFIG_HOME", directory.toString());

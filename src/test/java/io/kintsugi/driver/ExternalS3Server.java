@@ -1,7 +1,7 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.core.Secret;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetAddress;

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.config.TestCertificates;
 import io.kintsugi.core.Secret;
 import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.s3.S3Driver;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;

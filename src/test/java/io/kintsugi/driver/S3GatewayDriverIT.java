@@ -3,11 +3,11 @@ package io.kintsugi.driver;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.core.Secret;
 import io.kintsugi.driver.s3.S3Driver;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
-import io.kintsugi.driver.s3.client.S3HttpClient;
 import io.kintsugi.node.RunningNode;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpMethod;

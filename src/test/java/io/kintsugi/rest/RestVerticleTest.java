@@ -223,8 +223,8 @@ class RestVerticleTest extends RestFixture {
         // AccessControlIT checks these against the real verticle.
         continue;
       }
-      if (template.startsWith("/admin/policy/retention")) {
-        // RetentionIT checks these against a running node.
+      if (template.matches("/(admin/policy/retention|api/v1/imports).*")) {
+        // RetentionIT and ImportIT check these against a running node.
         continue;
       }
       if (template.matches("/(metrics/batch|insert|aggregate|analytics|compute|health)")

@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogImportContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.vertx.core.json.JsonObject;
@@ -27,6 +28,11 @@ public final class CatalogObjectHandlers {
     registerWrites(dispatcher, databases, config);
     registerObjects(dispatcher, databases, integrity, RetentionCap.of(config));
     registerUploads(dispatcher, databases, RetentionCap.of(config));
+    var imported = new ImportedVersionRepository(databases.general(), dispatcher.env());
+    dispatcher.handle(CatalogImportContract.LIST_KEYS, CHECK_FENCE, imported::listKeys);
+    dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
+    dispatcher.handle(
+        CatalogImportContract.IMPORT_DELETE_MARKER, JOURNAL_SYNC, imported::addMarker);
   }
 
   private static void registerWrites(

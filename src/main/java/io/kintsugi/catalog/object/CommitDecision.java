@@ -91,7 +91,13 @@ public sealed interface CommitDecision {
       return new Rejected(
           WritePrecondition.notMet(request.key(), head != null && head.etag() != null));
     }
-    var transition = bucket.versioning().transition(head, state.noncurrentNull());
+    var info = request.info();
+    var importFailure = ImportedVersionRules.check(bucket, info, head, state.noncurrentNull());
+    if (importFailure != null) {
+      return new Rejected(importFailure);
+    }
+    var transition =
+        ImportedVersionRules.transition(bucket, info.attributes(), head, state.noncurrentNull());
     return head == null
         ? new Create(bucket.id(), transition.nullVersion())
         : new Replace(bucket.id(), transition);

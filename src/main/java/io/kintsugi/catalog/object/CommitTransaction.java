@@ -95,13 +95,17 @@ public final class CommitTransaction {
     return requests.stream().map(request -> new BucketKey(request.bucket(), request.key()));
   }
 
-  /// A commit can overwrite a noncurrent version only while versioning is suspended.
+  /// A commit can overwrite a noncurrent version only while versioning is suspended, or if it
+  /// imports a null version.
   private Future<Void> loadNoncurrentNulls(SqlConnection tx) {
     var suspended =
         requests.stream()
             .filter(request -> {
               var bucket = buckets.get(request.bucket());
-              return bucket != null && bucket.versioning() == VersioningMode.SUSPENDED;
+              return bucket != null
+                  && (bucket.versioning() == VersioningMode.SUSPENDED
+                      || (bucket.versioning() == VersioningMode.ENABLED
+                          && ImportedVersionRules.isNullVersion(request.info().attributes())));
             })
             .toList();
     if (suspended.isEmpty()) {
@@ -193,7 +197,7 @@ public final class CommitTransaction {
 
   /// Returns the metadata as it is stored. The bucket must exist.
   private ObjectInfo storedInfo(CommitObject request) {
-    return ObjectLockDecision.withDefaultRetention(
+    return ImportedVersionRules.toStored(
         Objects.requireNonNull(buckets.get(request.bucket())),
         ObjectRowMapper.truncateToMicros(request.info()));
   }

@@ -40,6 +40,7 @@ public final class DeletePlan {
     @Nullable VersionRef head;
     @Nullable VersionRef noncurrentNull;
     final Map<UUID, VersionRef> noncurrent = new HashMap<>();
+    final Map<String, UUID> importedIds = new HashMap<>();
     ChangeSequencer.@Nullable NewVersion marker;
   }
 
@@ -85,6 +86,10 @@ public final class DeletePlan {
 
   void addNoncurrent(String key, VersionRef version) {
     stateOf(key).noncurrent.put(version.versionId(), version);
+  }
+
+  void addImportedId(String key, String importedId, UUID versionId) {
+    stateOf(key).importedIds.put(importedId, versionId);
   }
 
   /// Records whether Object Lock protects a version at the given time.
@@ -146,7 +151,7 @@ public final class DeletePlan {
   private @Nullable VersionRef findVersion(KeyState state, String versionId) {
     var head = state.head;
     if (!versionId.equals(VersioningMode.NULL_ID)) {
-      var id = SqlIds.uuidOrNull(versionId);
+      var id = state.importedIds.getOrDefault(versionId, SqlIds.uuidOrNull(versionId));
       return unlessDeleted(
           head != null && head.versionId().equals(id) ? head : state.noncurrent.get(id));
     }
@@ -179,7 +184,9 @@ public final class DeletePlan {
       sequencer.deleteVersion(id);
       deleted.add(id);
       if (target.etag() == null) {
-        markerId = VersioningMode.formatId(id, target.nullVersion());
+        markerId =
+            VersioningMode.formatId(
+                id, target.nullVersion(), target.nullVersion() ? null : request.versionId());
       }
     }
     results.add(new DeletedKey(request.key(), target != null, null, request.versionId(), markerId));
@@ -204,7 +211,8 @@ public final class DeletePlan {
               now,
               transition.nullVersion(),
               transition.deleted().stream().map(SqlIds::hex).toList(),
-              expiry ? BucketEventType.EXPIRY_MARKER.label() : null));
+              expiry ? BucketEventType.EXPIRY_MARKER.label() : null,
+              null));
       sequencer.addVersion(marker);
       transition.deleted().forEach(sequencer::deleteVersion);
       deleted.addAll(transition.deleted());

@@ -23,6 +23,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.BodyChecksum;
 import io.kintsugi.contract.model.ChecksumScheme;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.model.ObjectChecksum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.StoredHeaders;
@@ -195,6 +196,11 @@ public final class MultipartCompleter {
 
   private Future<CommitResult> createVersion(SqlConnection tx, LockedUpload locked, String etag) {
     var request = locked.request();
+    var attributes = MultipartUploadRepository.toUpload(locked.upload()).info().attributes();
+    if (ImportAttributes.isImported(attributes) && !Boolean.TRUE.equals(request.byImport())) {
+      // A client could otherwise give data of its own an imported id and time.
+      throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+    }
     var failure =
         MultipartPartValidator.validate(request.parts(), locked.storedParts(), request.sizeBytes());
     if (failure != null) {
@@ -209,10 +215,17 @@ public final class MultipartCompleter {
           if (!CommitDecision.isSatisfied(request.condition(), head == null ? null : head.etag())) {
             throw WritePrecondition.notMet(request.key(), head != null && head.etag() != null);
           }
+          var bucket = locked.bucket();
+          var info = toObjectInfo(locked, etag);
+          var noncurrentNull = noncurrentNulls.result().get(key);
+          var importFailure = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
+          if (importFailure != null) {
+            throw importFailure;
+          }
           var transition =
-              locked.bucket().versioning().transition(head, noncurrentNulls.result().get(key));
+              ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
           return write(
-              tx, locked, head != null, transition, toNewVersion(locked, transition, etag));
+              tx, locked, head != null, transition, toNewVersion(locked, transition, info));
         });
   }
 
@@ -244,15 +257,14 @@ public final class MultipartCompleter {
   }
 
   private ChangeSequencer.NewVersion toNewVersion(
-      LockedUpload locked, VersioningMode.VersionTransition transition, String etag) {
+      LockedUpload locked, VersioningMode.VersionTransition transition, ObjectInfo info) {
     var parts = locked.parts();
-    var info = toObjectInfo(locked, etag);
     retentionCap.requireNewVersion(locked.bucket(), info.attributes());
     return new ChangeSequencer.NewVersion(
         parts.getFirst().partId(),
         locked.bucket().id(),
         locked.request().key(),
-        ObjectLockDecision.withDefaultRetention(locked.bucket(), info),
+        ImportedVersionRules.toStored(locked.bucket(), info),
         parts.stream().mapToInt(StoredPart::segments).sum(),
         parts.stream().map(StoredPart::sizeBytes).toList(),
         false,
@@ -321,7 +333,7 @@ public final class MultipartCompleter {
     return params;
   }
 
-  private static Future<Void> setHead(
+  static Future<Void> setHead(
       SqlConnection tx, boolean replaces, ChangeSequencer.NewVersion newVersion) {
     var params = ObjectRowMapper.newHeadParameters();
     ObjectRowMapper.addHead(params, newVersion);

@@ -11,12 +11,14 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.util.List;
@@ -36,6 +38,14 @@ public final class ObjectDeleter {
   private static final String FIND_NONCURRENT =
       "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
           + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
+
+  private static final String FIND_IMPORTED =
+      "SELECT v.version_id, v.key, v.etag, v.marker, v.null_version, v.size_bytes, v.created,"
+          + " v.noncurrent, u.id FROM unnest($2::text[], $3::text[]) AS u(key, id), LATERAL ("
+          + "SELECT * FROM version v WHERE v.bucket_id = $1 AND v.key = u.key"
+          + " AND v.deleted_seq IS NULL AND "
+          + ObjectRowMapper.IMPORTED_ID
+          + " = u.id OFFSET 0) v";
 
   private static final String FIND_ATTRIBUTES =
       "SELECT version_id, attributes FROM version WHERE version_id = ANY($1::uuid[])"
@@ -137,7 +147,8 @@ public final class ObjectDeleter {
     var heads = ObjectRowMapper.lockHeads(tx, keys(request));
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
     var noncurrent = Database.run(tx, FIND_NONCURRENT, requestedVersionIds(request), bucket.id());
-    return Future.all(heads, noncurrentNulls, noncurrent)
+    var imported = findImported(tx, bucket, request);
+    return Future.all(heads, noncurrentNulls, noncurrent, imported)
         .compose(_ -> {
           var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
           var plan = new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry);
@@ -152,12 +163,37 @@ public final class ObjectDeleter {
               .result()
               .forEach(row ->
                   plan.addNoncurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
+          for (var row : imported.result()) {
+            var version = ObjectRowMapper.toVersionRef(row);
+            plan.addImportedId(row.getString("key"), row.getString("id"), version.versionId());
+            if (row.getBoolean("noncurrent")) {
+              plan.addNoncurrent(row.getString("key"), version);
+            }
+          }
           return loadLocks(tx, bucket, request, plan)
               .compose(_ -> {
                 request.keys().forEach(plan::delete);
                 return execute(tx, bucket, plan);
               });
         });
+  }
+
+  private static Future<List<Row>> findImported(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
+    var byId =
+        request.keys().stream()
+            .filter(key -> key.versionId() != null && ImportAttributes.isVersionId(key.versionId()))
+            .toList();
+    if (byId.isEmpty()) {
+      return Future.succeededFuture(List.of());
+    }
+    return Database.run(
+            tx,
+            FIND_IMPORTED,
+            bucket.id(),
+            byId.stream().map(DeleteKey::key).toArray(String[]::new),
+            byId.stream().map(DeleteKey::versionId).toArray(String[]::new))
+        .map(rows -> rows.stream().toList());
   }
 
   /// Does not rely on the bucket's Object Lock setting, which was read before the keys were locked.

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
@@ -39,6 +40,9 @@ public final class ObjectRepository {
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
           + " AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL WHERE b.name = $1";
+
+  private static final String FIND_BY_IMPORTED_ID =
+      FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3");
 
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
@@ -179,16 +183,25 @@ public final class ObjectRepository {
     if (versionId.equals(VersioningMode.NULL_ID)) {
       return query.apply(FIND_NULL_VERSION, new Object[] {bucket, key});
     }
+    if (!ImportAttributes.isVersionId(versionId)) {
+      return Future.failedFuture(versionNotFound(bucket, key, versionId));
+    }
     var id = SqlIds.uuidOrNull(versionId);
-    return id == null
-        ? Future.failedFuture(versionNotFound(bucket, key, versionId))
-        : query.apply(FIND_BY_ID, new Object[] {bucket, key, id});
+    var byImportedId = new Object[] {bucket, key, versionId};
+    if (id == null) {
+      return query.apply(FIND_BY_IMPORTED_ID, byImportedId);
+    }
+    return query
+        .apply(FIND_BY_ID, new Object[] {bucket, key, id})
+        .compose(rows ->
+            rows.size() > 0 && rows.iterator().next().getUUID("version_id") == null
+                ? query.apply(FIND_BY_IMPORTED_ID, byImportedId)
+                : Future.succeededFuture(rows));
   }
 
   private static KintsugiException deleteMarkerFailure(
       Row row, String bucket, String key, boolean requestedById) {
-    var markerId =
-        VersioningMode.formatId(row.getUUID("version_id"), row.getBoolean("null_version"));
+    var markerId = ObjectRowMapper.formatId(row);
     return KintsugiException.of(
             FailureCode.NOT_FOUND,
             requestedById

@@ -14,6 +14,7 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.common.stored.StoredPolicyCodec;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.sql.MisdirectedRowException;
@@ -39,6 +40,11 @@ public final class ObjectRowMapper {
   static final String VERSION_COLUMNS =
       "v.version_id, v.seq, v.size_bytes, v.etag, v.content_type, v.headers, v.metadata,"
           + " v.created, v.part_sizes, v.key, v.marker, v.null_version, v.attributes";
+
+  /// The id that version `v` had at its source. Null versions are not indexed by it, so a lookup
+  /// must continue with the comparison.
+  static final String IMPORTED_ID =
+      "v.attributes ->> 'import:id' <> 'null' AND v.attributes ->> 'import:id'";
 
   static final String FIND_VERSIONS =
       "SELECT "
@@ -188,8 +194,16 @@ public final class ObjectRowMapper {
   /// Returns the client-visible id from a version row that includes the bucket's `versioning`
   /// column.
   static @Nullable String publicId(Row row) {
-    return VersioningMode.fromStatus(row.getString("versioning"))
-        .publicId(row.getUUID("version_id"), row.getBoolean("null_version"));
+    return VersioningMode.fromStatus(row.getString("versioning")) == VersioningMode.NEVER
+        ? null
+        : formatId(row);
+  }
+
+  static String formatId(Row row) {
+    return VersioningMode.formatId(
+        row.getUUID("version_id"),
+        row.getBoolean("null_version"),
+        row.getJsonObject("attributes").getString(ImportAttributes.ID));
   }
 
   private static Object[] sortedKeyParameters(Stream<BucketKey> keys) {

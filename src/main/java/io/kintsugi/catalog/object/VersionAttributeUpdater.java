@@ -74,6 +74,7 @@ public final class VersionAttributeUpdater {
   private Future<ObjectHead> update(
       SqlConnection tx, LockedBucket bucket, UpdateVersionAttributes request, Row row) {
     var info = ObjectRowMapper.toObjectInfo(row);
+    ImportedVersionRules.requireUnchangedByClients(info.attributes(), request.values());
     var attributes = request.applyTo(info.attributes());
     ObjectLockDecision.requireSupported(bucket, attributes);
     ObjectLockDecision.requireRetentionKept(

@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
 import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
 import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -53,7 +54,7 @@ public final class VersionListQuery {
                  w.at > 0 AS common, v.version_id, v.version_id = w.version_id AS latest, v.marker,
                  v.null_version, v.size_bytes, v.etag, v.created,
                  v.headers ->> 'x-amz-storage-class' AS storage_class,
-                 v.attributes ->> 'owner' AS owner,
+                 v.attributes ->> 'owner' AS owner, v.attributes ->> 'import:id' AS imported_id,
                  w.bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) OR w.at = 0
                    AND (v.bucket_id, v.key) IS DISTINCT FROM (w.bucket_id, w.key) AS misdirected
             FROM (SELECT * FROM walk ORDER BY n) w
@@ -72,7 +73,11 @@ public final class VersionListQuery {
   /// Finds the sequence number of a version, even a deleted one.
   private static final String SEQ =
       "SELECT v.seq FROM bucket b JOIN version v USING (bucket_id)"
-          + " WHERE b.name = $1 AND v.key = $2 AND v.version_id = $3";
+          + " WHERE b.name = $1 AND v.key = $2 AND v.version_id = $3 UNION ALL"
+          + " SELECT v.seq FROM bucket b JOIN version v USING (bucket_id)"
+          + " WHERE b.name = $1 AND v.key = $2 AND "
+          + ObjectRowMapper.IMPORTED_ID
+          + " = $4 ORDER BY seq DESC";
 
   private static final String NULL_SEQ =
       "SELECT v.seq FROM bucket b JOIN object o USING (bucket_id) JOIN version v USING (version_id)"
@@ -114,14 +119,14 @@ public final class VersionListQuery {
     if (key == null || version == null) {
       return Future.succeededFuture(null);
     }
-    var versionId = SqlIds.uuidOrNull(version);
-    if (versionId == null && !version.equals(VersioningMode.NULL_ID)) {
+    boolean nullVersion = version.equals(VersioningMode.NULL_ID);
+    if (!nullVersion && !ImportAttributes.isVersionId(version)) {
       throw CatalogErrors.invalid("Invalid version id '" + version + "'");
     }
     var rows =
-        versionId == null
+        nullVersion
             ? db.query(NULL_SEQ, request.bucket(), key)
-            : db.query(SEQ, request.bucket(), key, versionId);
+            : db.query(SEQ, request.bucket(), key, SqlIds.uuidOrNull(version), version);
     return rows.map(
         result -> result.size() == 0 ? Long.MAX_VALUE : result.iterator().next().getLong(0));
   }
@@ -192,7 +197,10 @@ public final class VersionListQuery {
   private static ListedVersion toVersion(Row row, String key) {
     return new ListedVersion(
         key,
-        VersioningMode.formatId(row.getUUID("version_id"), row.getBoolean("null_version")),
+        VersioningMode.formatId(
+            row.getUUID("version_id"),
+            row.getBoolean("null_version"),
+            row.getString("imported_id")),
         row.getBoolean("latest"),
         row.getBoolean("marker"),
         row.getLong("size_bytes"),

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.object;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.UUID;
@@ -56,6 +57,13 @@ public enum VersioningMode {
   /// Returns the version id shown to clients, or null if the bucket is unversioned.
   public @Nullable String publicId(UUID versionId, boolean nullVersion) {
     return this == NEVER ? null : formatId(versionId, nullVersion);
+  }
+
+  /// Returns the id shown to clients, which for an imported version is the one from its source.
+  static String formatId(UUID versionId, boolean nullVersion, @Nullable String importedId) {
+    return importedId != null && ImportAttributes.isVersionId(importedId)
+        ? importedId
+        : formatId(versionId, nullVersion);
   }
 
   public static String formatId(UUID versionId, boolean nullVersion) {

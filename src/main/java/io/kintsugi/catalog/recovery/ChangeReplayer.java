@@ -270,7 +270,8 @@ public final class ChangeReplayer {
   }
 
   private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {
-    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created());
+    var attributes = Objects.requireNonNullElse(marker.attributes(), Map.<String, String>of());
+    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created(), attributes);
     return new VersionReplayer()
         .add(
             change,

@@ -5,7 +5,7 @@ import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
-import io.kintsugi.catalog.object.ObjectLockDecision;
+import io.kintsugi.catalog.object.ImportedVersionRules;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
@@ -94,19 +94,23 @@ final class UnjournaledVersionImporter {
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
     return Future.all(heads, noncurrentNulls)
         .compose(_ -> {
+          var head = toHead(heads.result());
+          var noncurrentNull = noncurrentNulls.result().get(key);
+          var info = version.info();
+          var failure = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
+          if (failure != null) {
+            return Future.succeededFuture(new ImportResult(failure.text()));
+          }
           var transition =
-              bucket
-                  .versioning()
-                  .transition(toHead(heads.result()), noncurrentNulls.result().get(key));
+              ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
           var change =
               new Change(
                   sequence.getLong(0) + 1,
                   ChangeKind.OBJECT_COMMITTED.storedName(),
                   version.startedAt(),
                   JsonCodec.encodeToString(toChangeBody(bucket, transition)));
-          return new ChangeReplayer(tx).apply(List.of(change));
-        })
-        .map(_ -> new ImportResult(null));
+          return new ChangeReplayer(tx).apply(List.of(change)).map(_ -> new ImportResult(null));
+        });
   }
 
   private static @Nullable VersionRef toHead(RowSet<Row> rows) {
@@ -120,7 +124,7 @@ final class UnjournaledVersionImporter {
         version.key(),
         version.versionId(),
         StoredObjectMapper.toStored(
-            ObjectLockDecision.withDefaultRetention(
+            ImportedVersionRules.toStored(
                 bucket, ObjectRowMapper.truncateToMicros(version.info()))),
         StoredObjectMapper.toStored(version.segments()),
         transition.nullVersion(),

@@ -64,11 +64,19 @@ public final class ObjectExpirer {
   private static Future<List<RetentionRule>> loadRules(SqlConnection tx, ExpirePage request) {
     var given = request.dryRunRules();
     var all =
-        given == null
-            ? RetentionPolicyRepository.loadEffectiveRules(tx, request.bucket())
-            : Future.succeededFuture(given);
+        given == null ? loadRulesInForce(tx, request.bucket()) : Future.succeededFuture(given);
     return all.map(rules ->
         rules.stream().filter(rule -> rule.enabled() && appliesTo(rule, request.phase())).toList());
+  }
+
+  /// An import brings old modification times and partial histories, so no rule applies until it has
+  /// released the bucket.
+  private static Future<List<RetentionRule>> loadRulesInForce(SqlConnection tx, String bucket) {
+    return Database.run(tx, "SELECT FROM import_bucket WHERE name = $1", bucket)
+        .compose(held ->
+            held.size() > 0
+                ? Future.succeededFuture(List.of())
+                : RetentionPolicyRepository.loadEffectiveRules(tx, bucket));
   }
 
   private static boolean appliesTo(RetentionRule rule, SweepPhase phase) {

@@ -110,19 +110,23 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     return details.toString();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Pauses a scan, drain or restripe.")
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Pauses a scan, drain, import or restripe.")
   int pause(@Parameters(paramLabel = "ID") String id) {
     return control(id, "pause");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Resumes a scan, drain or restripe.")
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Resumes a scan, drain, import or restripe.")
   int resume(@Parameters(paramLabel = "ID") String id) {
     return control(id, "resume");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Cancels a scan, heal request, drain, rebalance or retention sweep.")
+      description = "Cancels a scan, heal request, drain, import, rebalance or retention sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {
     return control(id, "cancel");
   }
@@ -140,6 +144,8 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     if (id.startsWith("scan-") || (cancel && id.startsWith("heal-"))) {
       var kind = id.substring(0, id.indexOf('-'));
       data = api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + action, null);
+    } else if (id.startsWith("import-")) {
+      data = api().post(ImportCommand.IMPORTS + "/" + AdminApiClient.escape(id) + "/actions", body);
     } else if (id.startsWith(DRAIN_PREFIX)) {
       data = api().post(drainPath(id.substring(DRAIN_PREFIX.length())), body);
     } else if (cancel && id.equals("rebalance")) {
@@ -156,8 +162,8 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + action
               + " task "
               + id
-              + ". Scans, drains and restripes can be paused. Scans, drains, heal requests,"
-              + " rebalances and retention sweeps can be cancelled.");
+              + ". Scans, drains, imports and restripes can be paused. Scans, drains, imports, heal"
+              + " requests, rebalances and retention sweeps can be cancelled.");
     }
     return printMessage(
         data, id + " " + data.path(data.has("status") ? "status" : "state").asText());

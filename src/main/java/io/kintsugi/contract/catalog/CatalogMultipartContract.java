@@ -128,6 +128,7 @@ public final class CatalogMultipartContract {
   /// @param sizeBytes the expected total size, or null if the client sent none
   /// @param checksum the expected checksum of the object, or null
   /// @param checksumType the expected type of that checksum, or null
+  /// @param byImport true if an import asks. Nobody else can complete its uploads.
   public record CompleteUpload(
       String bucket,
       String key,
@@ -136,9 +137,22 @@ public final class CatalogMultipartContract {
       WritePrecondition condition,
       @Nullable Long sizeBytes,
       @Nullable ObjectChecksum checksum,
-      @Nullable ChecksumType checksumType) {
+      @Nullable ChecksumType checksumType,
+      @Nullable Boolean byImport) {
     public CompleteUpload {
       parts = List.copyOf(parts);
+    }
+
+    public CompleteUpload(
+        String bucket,
+        String key,
+        String uploadId,
+        List<PartRef> parts,
+        WritePrecondition condition,
+        @Nullable Long sizeBytes,
+        @Nullable ObjectChecksum checksum,
+        @Nullable ChecksumType checksumType) {
+      this(bucket, key, uploadId, parts, condition, sizeBytes, checksum, checksumType, null);
     }
 
     public CompleteUpload(

@@ -2,17 +2,16 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.s3client.BlockingFutures;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.common.s3client.S3RequestBody;
+import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.BlockingFutures;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
-import io.kintsugi.driver.s3.client.S3ErrorMapper;
-import io.kintsugi.driver.s3.client.S3HttpClient;
-import io.kintsugi.driver.s3.client.S3RequestBody;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.kintsugi.driver.support.PathValidator;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;

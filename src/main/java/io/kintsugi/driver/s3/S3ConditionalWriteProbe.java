@@ -2,10 +2,10 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.support.PathValidator;
 import io.vertx.core.http.HttpMethod;
 import java.time.Duration;

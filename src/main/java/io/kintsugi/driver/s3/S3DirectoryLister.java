@@ -1,14 +1,14 @@
 package io.kintsugi.driver.s3;
 
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.common.s3client.S3ResponseParser.ObjectSummary;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
-import io.kintsugi.driver.s3.client.S3ResponseParser.ObjectSummary;
 import io.kintsugi.driver.support.ListingPageBuilder;
 import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;

@@ -2,15 +2,15 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.s3.S3ObjectWriter.WriteMode;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
-import io.kintsugi.driver.s3.client.S3HttpClient;
 import io.kintsugi.driver.support.NameCollector;
 import io.kintsugi.driver.support.OperationBudget;
 import io.kintsugi.driver.support.PathValidator;
@@ -59,7 +59,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public boolean reportTrafficTo(TrafficListener listener) {
-    bucket.client().reportTrafficTo(listener);
+    bucket.client().reportTrafficTo(listener::onTraffic);
     return true;
   }
 

@@ -1,9 +1,9 @@
 package io.kintsugi.driver.s3;
 
 import io.kintsugi.common.SigV4;
+import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 import java.util.List;

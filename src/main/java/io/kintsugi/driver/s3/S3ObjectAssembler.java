@@ -1,10 +1,10 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.LongConsumer;

@@ -1,10 +1,10 @@
 package io.kintsugi.driver.s3;
 
 import io.kintsugi.common.SigV4;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 

@@ -1,12 +1,12 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.s3client.BlockingFutures;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3ResponseBody;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.s3.client.BlockingFutures;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3ResponseBody;
 import io.vertx.core.http.HttpMethod;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeoutException;

@@ -1,14 +1,14 @@
 package io.kintsugi.driver.s3;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3RequestBody;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
-import io.kintsugi.driver.s3.client.S3RequestBody;
 import io.vertx.core.http.HttpMethod;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.kintsugi.driver.support.OperationBudget;
 import io.vertx.core.http.HttpMethod;
 import java.time.Instant;

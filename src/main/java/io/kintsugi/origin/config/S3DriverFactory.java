@@ -1,12 +1,12 @@
 package io.kintsugi.origin.config;
 
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3DriverSettings.ChecksumMode;
+import io.kintsugi.common.s3client.S3DriverSettings.PayloadSigning;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.Secret;
 import io.kintsugi.driver.s3.S3Driver;
-import io.kintsugi.driver.s3.client.S3DriverSettings;
-import io.kintsugi.driver.s3.client.S3DriverSettings.ChecksumMode;
-import io.kintsugi.driver.s3.client.S3DriverSettings.PayloadSigning;
 import io.vertx.core.Vertx;
 import java.net.URI;
 import java.nio.file.Path;

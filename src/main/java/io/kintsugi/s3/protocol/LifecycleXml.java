@@ -156,7 +156,7 @@ public final class LifecycleXml {
     return millis == null ? null : Math.ceilDiv(millis, DAY_MILLIS);
   }
 
-  private static RetentionRule parseRule(XmlElement element, String defaultId) {
+  public static RetentionRule parseRule(XmlElement element, String defaultId) {
     var rule = fields(element, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
     var expiration = fields(rule.get("Expiration"), "Days", "Date", MARKER);
     var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);

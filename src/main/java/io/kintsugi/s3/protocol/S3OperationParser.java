@@ -2,6 +2,7 @@ package io.kintsugi.s3.protocol;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.core.Pure;
 import java.util.Set;
@@ -471,7 +472,7 @@ public final class S3OperationParser {
     if (text == null || text.isEmpty()) {
       return null;
     }
-    if (!text.equals("null") && !text.matches("[0-9a-f]{32}")) {
+    if (!text.equals("null") && !ImportAttributes.isVersionId(text)) {
       throw S3GatewayException.invalidArgument("Invalid version id specified.", "versionId", text);
     }
     return text;

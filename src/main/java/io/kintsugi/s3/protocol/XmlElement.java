@@ -29,7 +29,7 @@ public record XmlElement(
     return parse(document, rootName, DEFAULT_MAX_ELEMENTS);
   }
 
-  static XmlElement parse(byte[] document, String rootName, int maxElements) {
+  public static XmlElement parse(byte[] document, String rootName, int maxElements) {
     return parse(document, rootName, maxElements, BoundedXmlReader.MAX_EVENT_BYTES);
   }
 

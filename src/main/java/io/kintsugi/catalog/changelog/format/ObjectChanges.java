@@ -41,6 +41,7 @@ public final class ObjectChanges {
   /// @param nullVersion whether it was added while versioning was suspended
   /// @param deletedVersionIds the versions it overwrote
   /// @param event the label of its bucket event; null unless the object has expired
+  /// @param attributes null unless it was imported
   public record DeleteMarkerAdded(
       String bucket,
       String key,
@@ -48,7 +49,8 @@ public final class ObjectChanges {
       Instant created,
       boolean nullVersion,
       @JsonProperty("died") List<String> deletedVersionIds,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {}
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Map<String, String> attributes) {}
 
   /// A deleted version or delete marker.
   ///

@@ -1,0 +1,98 @@
+package io.kintsugi.common.s3client;
+
+import io.kintsugi.common.Digests;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// An immutable, unsigned S3 request.
+///
+/// @param key the unencoded object key; empty for bucket operations
+/// @param query unencoded parameters
+/// @param headers with lower-case names
+/// @param body null if there is no body or it is streamed
+/// @param payloadHash the value of `x-amz-content-sha256`
+public record S3ClientRequest(
+    HttpMethod method,
+    String key,
+    SortedMap<String, String> query,
+    SortedMap<String, String> headers,
+    @Nullable Buffer body,
+    String payloadHash) {
+  static final String UNSIGNED = "UNSIGNED-PAYLOAD";
+
+  public static S3ClientRequest of(HttpMethod method, String key) {
+    return new S3ClientRequest(
+        method, key, new TreeMap<>(), new TreeMap<>(), null, Digests.EMPTY_SHA256);
+  }
+
+  public static S3ClientRequest get(String key) {
+    return of(HttpMethod.GET, key);
+  }
+
+  public static S3ClientRequest head(String key) {
+    return of(HttpMethod.HEAD, key);
+  }
+
+  public static S3ClientRequest completeUpload(String key, String uploadId, List<String> etags) {
+    return of(HttpMethod.POST, key)
+        .withQuery("uploadId", uploadId)
+        .withHeader("content-type", "application/xml")
+        .withBody(S3ResponseParser.completeUploadXml(etags));
+  }
+
+  public S3ClientRequest withQuery(String param, String value) {
+    var copy = new TreeMap<>(query);
+    copy.put(param, value);
+    return new S3ClientRequest(method, key, copy, headers, body, payloadHash);
+  }
+
+  public S3ClientRequest withQuery(Map<String, String> params) {
+    var copy = new TreeMap<>(query);
+    copy.putAll(params);
+    return new S3ClientRequest(method, key, copy, headers, body, payloadHash);
+  }
+
+  public S3ClientRequest withHeader(String name, String value) {
+    var copy = new TreeMap<>(headers);
+    copy.put(name, value);
+    return new S3ClientRequest(method, key, query, copy, body, payloadHash);
+  }
+
+  public S3ClientRequest withHeaders(Map<String, String> added) {
+    var copy = new TreeMap<>(headers);
+    copy.putAll(added);
+    return new S3ClientRequest(method, key, query, copy, body, payloadHash);
+  }
+
+  /// Attaches a body that is covered by the signature.
+  public S3ClientRequest withBody(byte[] bytes) {
+    return new S3ClientRequest(method, key, query, headers, Buffer.buffer(bytes), sha256Hex(bytes));
+  }
+
+  /// Declares an unsigned body that will be streamed.
+  public S3ClientRequest withStreamedBody(long lengthBytes) {
+    return new S3ClientRequest(method, key, query, headers, null, UNSIGNED)
+        .withHeader("content-length", Long.toString(lengthBytes));
+  }
+
+  /// Returns whether the request can safely be sent again.
+  boolean isRetryable() {
+    return method.equals(HttpMethod.GET)
+        || method.equals(HttpMethod.HEAD)
+        || method.equals(HttpMethod.DELETE);
+  }
+
+  public static byte[] digest(String algorithm, byte[] bytes) {
+    return Digests.newDigest(algorithm).digest(bytes);
+  }
+
+  static String sha256Hex(byte[] bytes) {
+    return HexFormat.of().formatHex(digest("SHA-256", bytes));
+  }
+}

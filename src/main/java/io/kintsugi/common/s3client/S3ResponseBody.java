@@ -1,0 +1,134 @@
+package io.kintsugi.common.s3client;
+
+import io.vertx.core.Context;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClientResponse;
+import io.vertx.core.http.HttpClosedException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/// Lets one blocking thread read a response body while it arrives.
+///
+/// There is no backpressure; the caller bounds memory through the range it requests. The connection
+/// is therefore free as soon as the last byte arrives, however slow the reader is.
+public final class S3ResponseBody {
+  /// Smaller pieces are joined, or their overhead would take far more memory than their data.
+  private static final int MIN_CHUNK_BYTES = 4 << 10;
+
+  private sealed interface Event {}
+
+  private record Chunk(ByteBuffer bytes) implements Event {}
+
+  private record End() implements Event {}
+
+  private record Failed(Throwable cause) implements Event {}
+
+  private final Context context;
+  private final HttpClientResponse response;
+  private final Duration timeout;
+  private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
+  private @Nullable ByteBuffer current;
+  private boolean ended;
+
+  /// This and the following fields are accessed only on the context.
+  private boolean fullyReceived;
+
+  private int remainingBytes;
+  private Buffer pieces = Buffer.buffer();
+
+  private S3ResponseBody(Context context, HttpClientResponse response, Duration timeout) {
+    this.context = context;
+    this.response = response;
+    this.timeout = timeout;
+  }
+
+  /// Must be called on the response's context before any body data is delivered. A body that is
+  /// longer than `maxBytes` is cut there.
+  static S3ResponseBody of(
+      Context context, HttpClientResponse response, int maxBytes, Duration timeout) {
+    var download = new S3ResponseBody(context, response, timeout);
+    download.remainingBytes = maxBytes;
+    response.handler(download::receive);
+    response.endHandler(_ -> {
+      download.fullyReceived = true;
+      download.finish(new End());
+    });
+    response.exceptionHandler(cause -> download.finish(new Failed(cause)));
+    return download;
+  }
+
+  private void receive(Buffer bytes) {
+    if (bytes.length() > remainingBytes) {
+      pieces.appendBuffer(bytes, 0, remainingBytes);
+      finish(new End());
+      reset();
+      return;
+    }
+    remainingBytes -= bytes.length();
+    if (bytes.length() >= MIN_CHUNK_BYTES) {
+      enqueuePieces();
+      events.add(new Chunk(ByteBuffer.wrap(bytes.getBytes())));
+    } else if (pieces.appendBuffer(bytes).length() >= MIN_CHUNK_BYTES) {
+      enqueuePieces();
+    }
+  }
+
+  private void enqueuePieces() {
+    if (pieces.length() > 0) {
+      events.add(new Chunk(ByteBuffer.wrap(pieces.getBytes())));
+      pieces = Buffer.buffer();
+    }
+  }
+
+  private void finish(Event last) {
+    enqueuePieces();
+    events.add(last);
+  }
+
+  private void reset() {
+    response.handler(_ -> {});
+    response.request().reset();
+  }
+
+  /// Fills the buffer, stopping early only at the end of the body.
+  public void read(ByteBuffer target) throws Exception {
+    long deadlineNanos = System.nanoTime() + timeout.toNanos();
+    while (target.hasRemaining() && !ended) {
+      var chunk = current;
+      if (chunk == null || !chunk.hasRemaining()) {
+        current = nextChunk(deadlineNanos - System.nanoTime());
+        continue;
+      }
+      int length = Math.min(chunk.remaining(), target.remaining());
+      target.put(chunk.slice().limit(length));
+      chunk.position(chunk.position() + length);
+    }
+  }
+
+  private @Nullable ByteBuffer nextChunk(long nanos) throws Exception {
+    return switch (events.poll(nanos, TimeUnit.NANOSECONDS)) {
+      case Chunk(var bytes) -> bytes;
+      case End() -> {
+        ended = true;
+        yield null;
+      }
+      case Failed(var cause) ->
+          throw cause instanceof Exception e ? e : new HttpClosedException(cause.toString());
+      case null -> throw new TimeoutException("timed out reading the response body");
+    };
+  }
+
+  /// Resets the connection if the body has not been fully received.
+  public void close() {
+    context.runOnContext(_ -> {
+      if (!fullyReceived) {
+        reset();
+      }
+    });
+  }
+}

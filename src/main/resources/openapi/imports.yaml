@@ -1,0 +1,172 @@
+tags:
+  - {name: imports, description: Imports from other S3 servers}
+
+paths:
+  /api/v1/imports:
+    get:
+      operationId: listImports
+      summary: List the imports, without their issues
+      tags: [imports]
+      x-permission: admin
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              imports: {type: array, items: {$ref: "#/components/schemas/Import"}}
+    post:
+      operationId: startImport
+      summary: Check a source and start importing its buckets
+      tags: [imports]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewImport"}}
+      responses:
+        "201": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
+
+  /api/v1/imports/{id}:
+    parameters:
+      - {name: id, in: path, required: true, description: Import id, schema: {type: string}}
+    get:
+      operationId: getImport
+      summary: Get an import with its current or latest pass
+      tags: [imports]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
+    patch:
+      operationId: changeImport
+      summary: Change the bandwidth limit, the interval or the credentials
+      tags: [imports]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/ImportChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
+    delete:
+      operationId: removeImport
+      summary: Forget an import that has ended; its buckets remain, and their lifecycle rules apply
+      tags: [imports]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
+
+  /api/v1/imports/{id}/actions:
+    parameters:
+      - {name: id, in: path, required: true, description: Import id, schema: {type: string}}
+    post:
+      operationId: controlImport
+      summary: Pause, resume, cancel, catch up, verify or finish an import
+      tags: [imports]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [action]
+              properties:
+                action:
+                  type: string
+                  enum: [pause, resume, cancel, sync, verify, finish, force-finish]
+                  description: finish catches up and verifies first; force-finish does neither
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
+
+components:
+  schemas:
+    NewImport:
+      type: object
+      required: [endpoint, access_key, secret_key]
+      properties:
+        endpoint: {type: string, maxLength: 512, description: "Scheme, host and port of the source"}
+        region: {type: string, maxLength: 64, description: The first signing region to try}
+        path_style: {type: boolean, description: False to put the bucket in the host name}
+        ca_certificates: {type: string, maxLength: 65536, description: In PEM format}
+        buckets:
+          type: array
+          maxItems: 1000
+          description: All buckets if omitted
+          items: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
+        merge: {type: boolean, description: Allows importing into buckets that exist here}
+        dry_run: {type: boolean, description: Only counts and reports}
+        access_key: {type: string, minLength: 1, maxLength: 256}
+        secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
+        session_token: {type: string, minLength: 1, maxLength: 8192}
+        bytes_per_second:
+          description: The limit on downloads from the source, such as 50MB; 0 for none
+          type: [integer, string]
+        interval:
+          type: string
+          description: The pause before each automatic catch-up pass, such as 10m, or off
+    ImportChange:
+      type: object
+      properties:
+        access_key: {type: string, minLength: 1, maxLength: 256}
+        secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
+        session_token: {type: string, minLength: 1, maxLength: 8192}
+        bytes_per_second:
+          description: The limit on downloads from the source, such as 50MB; 0 for none
+          type: [integer, string]
+        interval:
+          type: string
+          description: The pause before each automatic catch-up pass, such as 10m, or off
+    Import:
+      type: object
+      properties:
+        id: {type: string}
+        endpoint: {type: string}
+        buckets: {type: array, items: {type: string}, description: Empty for all buckets}
+        merge: {type: boolean}
+        bytes_per_second: {type: integer}
+        interval: {type: string}
+        state: {type: string, enum: [running, paused, idle, failed, finished, cancelled]}
+        steps:
+          type: array
+          description: The current step and those that follow
+          items: {type: string, enum: [dry-run, copy, verify, finish]}
+        reason: {type: [string, "null"], description: Why it has failed or is waiting}
+        failed_attempts: {type: integer, description: Interruptions in a row without progress}
+        created_at: {type: string, format: date-time}
+        pass:
+          type: [object, "null"]
+          description: The current or latest pass
+          properties:
+            number: {type: integer}
+            kind: {type: string, enum: [dry-run, copy, verify]}
+            started_at: {type: string, format: date-time}
+            ended_at: {type: [string, "null"], format: date-time}
+            buckets_done: {type: integer}
+            buckets_total: {type: integer}
+            bucket: {type: [string, "null"], description: The bucket in progress}
+            versions: {type: integer, description: Versions and delete markers examined}
+            bytes: {type: integer}
+            copied: {type: integer}
+            copied_bytes: {type: integer}
+            updated: {type: integer, description: Versions whose tags or lock were changed}
+            deleted: {type: integer}
+            errors: {type: integer}
+            notes: {type: integer}
+            issues:
+              type: array
+              description: The first 500 errors and notes; the node's log has all of them
+              items: {$ref: "#/components/schemas/ImportIssue"}
+    ImportIssue:
+      type: object
+      properties:
+        code:
+          type: string
+          enum:
+            [customer-key, unreadable, corrupt, refused, conflict, different, changed, new-etag,
+             setting]
+        error: {type: boolean, description: False for a note}
+        bucket: {type: string}
+        key: {type: [string, "null"]}
+        version_id: {type: [string, "null"]}
+        message: {type: string}

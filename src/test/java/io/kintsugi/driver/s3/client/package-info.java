@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.s3.client;
-
-import org.jspecify.annotations.NullMarked;
