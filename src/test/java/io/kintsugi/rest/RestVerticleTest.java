@@ -237,6 +237,10 @@ class RestVerticleTest extends RestFixture {
         // These need a database; see BackupIT.
         continue;
       }
+      if (template.matches("/api/v1/(groups|access-policies|iam).*")) {
+        // These need the access verticle; see AccessControlIT.
+        continue;
+      }
       if (template.matches(".*/(objects|shards|events)")
           || operation.equals("POST /api/v1/session")) {
         // See DashboardIT and EventGatewayTest.
