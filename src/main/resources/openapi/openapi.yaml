@@ -43,6 +43,7 @@ x-includes:
   - identity.yaml
   - backup.yaml
   - dashboard.yaml
+  - login.yaml
   - node.yaml
   - cluster.yaml
 

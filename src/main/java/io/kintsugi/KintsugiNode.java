@@ -34,6 +34,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.BuildVersion;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -705,6 +706,10 @@ public final class KintsugiNode {
     json.put("postgresFile", postgresFile(config).toString())
         .put("keyFile", keyFile(config).toString())
         .put("hasS3Key", config.hasS3Key());
+    var oidc = config.oidc();
+    if (oidc != null) {
+      json.put("oidc", JsonCodec.encodeToString(oidc));
+    }
     var token = config.secrets().adminToken();
     if (token != null) {
       json.put("adminToken", token.reveal());

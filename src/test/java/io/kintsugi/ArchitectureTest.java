@@ -312,6 +312,7 @@ class ArchitectureTest {
             BASE + ".web..",
             BASE + ".driver..",
             BASE + ".common.s3client..",
+            BASE + ".access.oidc..",
             BASE + ".alert.delivery..")
         .should()
         .dependOnClassesThat(

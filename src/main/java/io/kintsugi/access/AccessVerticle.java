@@ -3,7 +3,9 @@ package io.kintsugi.access;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.access.oidc.OidcClient;
 import io.kintsugi.common.JournaledWriter;
+import io.kintsugi.common.SealedRecords;
 import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
@@ -13,11 +15,14 @@ import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.LoginContract;
+import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -39,6 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// - `mode`: no initial credentials are issued if it is `dev`
 /// - `hasS3Key`: whether an S3 key is configured, so that no initial one is needed
 /// - `adminToken`: an optional token of the built-in user, which is never stored
+/// - `oidc`: the JSON text of the [OidcSettings], if there is a provider
 public final class AccessVerticle extends VerticleBase {
   private static final int POOL_SIZE = 3;
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
@@ -94,7 +100,13 @@ public final class AccessVerticle extends VerticleBase {
             credentials, identities, index, issuer, fencedAccess, config().getString("adminToken"));
     var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, resolver);
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
-    var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver);
+    var passwords = new PasswordRepository(db, keys);
+    var sealed = new SealedRecords(keys);
+    var oidc = createOidcClient(env, sealed);
+    var logins =
+        new LoginResolver(
+            passwords, identities, fencedAccess, oidc == null ? null : oidc.settings().issuer());
+    var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver, logins);
     var failedLogins =
         new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
     var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
@@ -111,6 +123,12 @@ public final class AccessVerticle extends VerticleBase {
           bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
           bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
+          bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
+          handleLogins(
+              bus,
+              new PasswordHandler(vertx, env, passwords, users, logins, sessionCodec),
+              new ExternalLoginHandler(oidc, db, logins, sessionCodec),
+              new TemporaryKeyCodec(sealed, issuer));
           bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
           bus.handle(AccessContract.LIST_USERS, _ -> users.list());
           bus.handle(AccessContract.REMOVE_USER, journal.journaled(handler::removeUser));
@@ -242,6 +260,30 @@ public final class AccessVerticle extends VerticleBase {
             fencedAccess.onFenceChanged(state.fence().code());
           }
         });
+  }
+
+  private @Nullable OidcClient createOidcClient(RuntimeEnvironment env, SealedRecords sealed) {
+    var json = config().getString("oidc");
+    return json == null
+        ? null
+        : new OidcClient(vertx, env, JsonCodec.decode(json, OidcSettings.class), sealed);
+  }
+
+  private static void handleLogins(
+      MessageBus bus,
+      PasswordHandler passwords,
+      ExternalLoginHandler external,
+      TemporaryKeyCodec temporaryKeys) {
+    bus.handle(LoginContract.SIGN_IN_WITH_PASSWORD, passwords::signIn);
+    bus.handle(LoginContract.CHANGE_PASSWORD, passwords::change);
+    bus.handle(LoginContract.SET_PASSWORD, passwords::set);
+    bus.handle(LoginContract.GET_PASSWORD_STATUS, passwords::status);
+    bus.handle(LoginContract.GET_LOGIN_METHODS, _ -> external.methods());
+    bus.handle(LoginContract.START_OIDC_LOGIN, external::start);
+    bus.handle(LoginContract.FINISH_OIDC_LOGIN, external::finish);
+    bus.handle(LoginContract.VERIFY_IDENTITY_TOKEN, external::verify);
+    bus.handle(LoginContract.ISSUE_TEMPORARY_KEY, temporaryKeys::issue);
+    bus.handle(LoginContract.OPEN_TEMPORARY_KEY, temporaryKeys::open);
   }
 
   private static Future<?> purge(

@@ -14,15 +14,18 @@ import io.kintsugi.format.SecretCipher;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import org.jspecify.annotations.Nullable;
 
-/// Issues and opens browser sessions. A session is the hash of a token and an expiry time,
-/// encrypted with the cluster key and bound to the session id. It needs no storage, so it works on
-/// every node and after a restart. It does not contain the token.
+/// Issues and opens browser sessions. A session is the hash of a token, or who has signed in
+/// without one, and an expiry time. It is encrypted with the cluster key and bound to the session
+/// id. It needs no storage, so it works on every node and after a restart. It does not contain the
+/// token.
 final class BrowserSessionCodec {
   static final Duration LIFETIME = Duration.ofHours(12);
   private static final String PURPOSE = "browser-session/";
 
-  record Content(String tokenSha256, Instant expires) {}
+  /// With a subject the hash is empty, which the previous release takes for an unknown token.
+  record Content(String tokenSha256, Instant expires, @Nullable LoginSubject subject) {}
 
   private final KeyRing keys;
   private final InstantSource clock;
@@ -33,10 +36,19 @@ final class BrowserSessionCodec {
   }
 
   BrowserSession issue(OpenBrowserSession request) {
+    return issue(request.sessionId(), request.tokenSha256(), null);
+  }
+
+  BrowserSession issue(String sessionId, LoginSubject subject) {
+    return issue(sessionId, "", subject);
+  }
+
+  private BrowserSession issue(
+      String sessionId, String tokenSha256, @Nullable LoginSubject subject) {
     var content =
-        JsonCodec.encode(new Content(request.tokenSha256(), clock.instant().plus(LIFETIME)));
+        JsonCodec.encode(new Content(tokenSha256, clock.instant().plus(LIFETIME), subject));
     return new BrowserSession(
-        SecretCipher.wrap(keys, PURPOSE + request.sessionId(), content), LIFETIME.toSeconds());
+        SecretCipher.wrap(keys, PURPOSE + sessionId, content), LIFETIME.toSeconds());
   }
 
   /// Throws AUTH_ERROR if the session is forged or has expired.

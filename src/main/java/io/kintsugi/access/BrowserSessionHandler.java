@@ -31,18 +31,26 @@ final class BrowserSessionHandler {
   private final FeatureDatabase db;
   private final BrowserSessionCodec codec;
   private final CredentialResolver resolver;
+  private final LoginResolver logins;
   private Set<String> endedCopy = Set.of();
 
   BrowserSessionHandler(
-      MessageBus bus, FeatureDatabase db, BrowserSessionCodec codec, CredentialResolver resolver) {
+      MessageBus bus,
+      FeatureDatabase db,
+      BrowserSessionCodec codec,
+      CredentialResolver resolver,
+      LoginResolver logins) {
     this.bus = bus;
     this.db = db;
     this.codec = codec;
     this.resolver = resolver;
+    this.logins = logins;
   }
 
   Future<Principal> find(BrowserSessionRef session) {
-    var token = new FindToken(codec.open(session).tokenSha256());
+    var content = codec.open(session);
+    var subject = content.subject();
+    var token = new FindToken(content.tokenSha256());
     var ended =
         db.query("SELECT FROM ended_session WHERE id = $1", session.sessionId())
             .map(rows -> rows.size() > 0);
@@ -52,12 +60,16 @@ final class BrowserSessionHandler {
               .timeout(OUTAGE_LOOKUP_SECONDS, TimeUnit.SECONDS)
               .otherwise(_ -> endedCopy.contains(session.sessionId()));
     }
-    return ended.compose(hasEnded ->
-        hasEnded
-            ? Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.AUTH_ERROR, "The session has ended. Sign in again."))
-            : resolver.findToken(token));
+    return ended.compose(hasEnded -> {
+      if (hasEnded) {
+        throw ended();
+      }
+      return subject == null ? resolver.findToken(token) : logins.find(subject);
+    });
+  }
+
+  static KintsugiException ended() {
+    return KintsugiException.of(FailureCode.AUTH_ERROR, "The session has ended. Sign in again.");
   }
 
   Future<EmptyResponse> end(BrowserSessionRef session) {

@@ -10,6 +10,7 @@ import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SecretCipher;
@@ -65,6 +66,14 @@ final class CredentialIssuer {
         token
             ? newToken()
             : requireNonNullElse(chosen.secretKey(), randomText(MIXED_CASE, SECRET_LENGTH)));
+  }
+
+  String newTemporaryAccessKey() {
+    return LoginContract.TEMPORARY_KEY_PREFIX + randomText(UPPER_CASE, 18);
+  }
+
+  String newSecret() {
+    return randomText(MIXED_CASE, SECRET_LENGTH);
   }
 
   String newToken() {

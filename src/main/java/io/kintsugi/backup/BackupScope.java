@@ -30,6 +30,9 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry(
                       "credential",
                       new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry(
+                      "user_password",
+                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
                   Map.entry("revoked_credential", new AddMissing("true")),
                   Map.entry("identity_user", unlessRemoved("user")),
                   Map.entry("identity_group", unlessRemoved("group")),

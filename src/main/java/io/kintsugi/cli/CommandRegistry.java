@@ -26,6 +26,7 @@ import io.kintsugi.cli.command.MetricsCommand;
 import io.kintsugi.cli.command.NodesCommand;
 import io.kintsugi.cli.command.NotificationsCommand;
 import io.kintsugi.cli.command.OriginsCommand;
+import io.kintsugi.cli.command.PasswordsCommand;
 import io.kintsugi.cli.command.PlanCommand;
 import io.kintsugi.cli.command.PolicyCommand;
 import io.kintsugi.cli.command.PoolCommand;
@@ -90,6 +91,7 @@ final class CommandRegistry {
           AccessPoliciesCommand.class,
           KeysCommand.class,
           TokensCommand.class,
+          PasswordsCommand.class,
           AuditCommand.class,
           SystemCommand.class,
           LoggingCommand.class,

@@ -76,8 +76,12 @@ public final class SigV4 {
   }
 
   public static byte[] signingKey(String secretKey, String date, String region) {
+    return signingKey(secretKey, date, region, "s3");
+  }
+
+  public static byte[] signingKey(String secretKey, String date, String region, String service) {
     var dateKey = hmac(("AWS4" + secretKey).getBytes(UTF_8), date);
-    return hmac(hmac(hmac(dateKey, region), "s3"), "aws4_request");
+    return hmac(hmac(hmac(dateKey, region), service), "aws4_request");
   }
 
   public static String sign(byte[] signingKey, String stringToSign) {

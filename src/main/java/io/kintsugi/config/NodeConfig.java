@@ -1,5 +1,6 @@
 package io.kintsugi.config;
 
+import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Secret;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// @param cluster null for a single node
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
 ///   [#DEV_SECRET_KEY] applies in development mode
+/// @param oidc null without an identity provider
 /// @param postgresUri external database, or null to run the embedded server
 /// @param checkTimeoutMillis health probe timeout, or null for the default
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
@@ -53,6 +55,7 @@ public record NodeConfig(
     @Nullable Secret s3Secret,
     @Nullable Path s3SecretFile,
     S3ProtocolConfig s3Protocol,
+    @Nullable OidcSettings oidc,
     @Nullable String postgresUri,
     DeclaredSetup setup,
     List<OriginDefinition> origins,
@@ -130,6 +133,7 @@ public record NodeConfig(
         credentials.s3Secret,
         credentials.s3SecretFile,
         s3Protocol,
+        oidc,
         postgresUri,
         setup,
         paths.origins,

@@ -172,6 +172,7 @@ public sealed class NodeOptions permits ServeOptions {
         s3Secret.map(Secret::new).orElse(null),
         s3SecretFile.orElse(null),
         S3ProtocolConfig.resolve(env, file.s3()),
+        OidcConfigParser.resolve(env, file.oidc()),
         resolvePostgresUri(env, file),
         DeclaredSetup.resolve(
             mode(),

@@ -32,6 +32,9 @@ public record OriginAccessLimits(
     if (file.postgres() != null && file.postgres().uriFile() != null) {
       sourceFiles.add(Path.of(file.postgres().uriFile()));
     }
+    if (file.oidc() != null && file.oidc().clientSecretFile() != null) {
+      sourceFiles.add(Path.of(file.oidc().clientSecretFile()));
+    }
     env.entrySet().stream()
         .filter(entry -> entry.getKey().matches("KINTSUGI_.*_FILE") && !entry.getValue().isEmpty())
         .map(entry -> Path.of(entry.getValue()))

@@ -31,6 +31,7 @@ record TomlConfig(
     @Nullable Shutdown shutdown,
     @Nullable Cluster cluster,
     @Nullable S3 s3,
+    OidcConfigParser.@Nullable OidcTable oidc,
     @Nullable Postgres postgres,
     @Nullable List<BucketTable> buckets,
     @Nullable List<UserTable> users,
@@ -46,7 +47,7 @@ record TomlConfig(
   static final TomlConfig EMPTY =
       new TomlConfig(
           null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-          null, null, null, null);
+          null, null, null, null, null);
 
   record Server(
       @Nullable List<String> hosts,

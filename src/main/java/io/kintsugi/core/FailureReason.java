@@ -31,6 +31,7 @@ public enum FailureReason {
   PART,
   PATH,
   POLICY,
+  PROVIDER,
   RAFT,
   REBUILD,
   REQUEST,

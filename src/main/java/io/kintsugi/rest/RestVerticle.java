@@ -27,6 +27,7 @@ import io.kintsugi.rest.resource.HealResource;
 import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.IdentityResource;
 import io.kintsugi.rest.resource.ImportResource;
+import io.kintsugi.rest.resource.LoginResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
 import io.kintsugi.rest.resource.NotificationResource;
@@ -185,7 +186,9 @@ public final class RestVerticle extends VerticleBase {
     var pipeline = new RestRequestPipeline(env, accessControl, connections);
     var events = new EventGateway(vertx, env, authenticator, config());
     var routes = new ArrayList<>(resources);
-    routes.addAll(new SessionResource(authenticator, version).routes());
+    var sessions = new SessionResource(authenticator, version);
+    routes.addAll(sessions.routes());
+    routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
     routes.addAll(events.routes());
     var router = router(env, pipeline, contract, routes);
     events.start(router);

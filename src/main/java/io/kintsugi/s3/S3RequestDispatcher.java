@@ -47,6 +47,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
+import io.kintsugi.s3.sts.StsHandler;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.LocalAccessPolicy;
 import io.kintsugi.web.UploadBuffering;
@@ -91,6 +92,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final NotificationHandlers notificationHandlers;
   private final FormUploadHandler formUploads;
   private final ConnectionLimiter connections;
+  private final StsHandler sts;
 
   S3RequestDispatcher(
       Vertx vertx,
@@ -146,6 +148,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     formUploads =
         new FormUploadHandler(vertx, env.clock(), config.spoolDirectory(), authenticator, this);
     this.connections = connections;
+    sts = new StsHandler(env, authenticator);
   }
 
   void onRequest(HttpServerRequest request) {
@@ -187,10 +190,14 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
           exchange, corsFilter.preflight(exchange, head, hostBucket));
     }
     return UnauthorizedBody.holdDuring(exchange, corsFilter.apply(exchange, head, hostBucket))
-        .compose(_ ->
-            S3OperationParser.isFormUpload(head, hostBucket)
-                ? formUploads.handle(exchange, head, hostBucket)
-                : authenticateAndRoute(exchange, head, hostBucket));
+        .compose(_ -> {
+          if (StsHandler.accepts(head, hostBucket)) {
+            return sts.handle(exchange, head);
+          }
+          return S3OperationParser.isFormUpload(head, hostBucket)
+              ? formUploads.handle(exchange, head, hostBucket)
+              : authenticateAndRoute(exchange, head, hostBucket);
+        });
   }
 
   private Future<Void> authenticateAndRoute(

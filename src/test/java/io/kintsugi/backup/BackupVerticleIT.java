@@ -171,6 +171,26 @@ class BackupVerticleIT {
   }
 
   @Test
+  void restoreRevivesOnlyAPasswordThatWasLost() throws Exception {
+    sql(
+        """
+        INSERT INTO access.app_user VALUES ('lost', '{}'), ('changed', '{}'), ('removed', '{}');
+        INSERT INTO access.user_password SELECT name, name, 'old' FROM access.app_user
+         WHERE name IN ('lost', 'changed', 'removed')
+        """);
+    var backup = backup();
+    sql(
+        """
+        UPDATE access.user_password SET id = 'new' WHERE user_name = 'changed';
+        DELETE FROM access.app_user WHERE name = 'removed';
+        TRUNCATE access.user_password
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(user_name, ' ') FROM access.user_password"))
+        .isEqualTo("lost");
+  }
+
+  @Test
   void restoreMergesAuditLogChronologically() throws Exception {
     audit("first", 30);
     audit("second", 20);

@@ -1,8 +1,10 @@
 package io.kintsugi.cli;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,6 +50,7 @@ class AllCommandsTest {
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
               + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
+              + "|/api/v1/login.*"
               + "|/admin/heal/backlog");
 
   private static final String RESPONSE =
@@ -72,10 +75,13 @@ class AllCommandsTest {
     invocations.add("backup --force " + directory.resolve("file"));
     try (var node = RecordingServer.http(200, RESPONSE)) {
       var environment = Map.of("KINTSUGI_URL", node.url(), "XDG_CONFIG_HOME", directory.toString());
+      var input = System.in;
       for (var invocation : invocations) {
+        System.setIn(new ByteArrayInputStream("current\nnew\n".getBytes(UTF_8)));
         results.put(
             invocation, CliResult.run(environment, (invocation + " --json").split(" ", -1)));
       }
+      System.setIn(input);
       requests.addAll(node.requests);
     }
   }
@@ -95,6 +101,11 @@ class AllCommandsTest {
                   .append(option.longestName())
                   .append('=')
                   .append(placeholder(option)));
+      spec.argGroups().stream()
+          .filter(group -> group.multiplicity().min() > 0 && !group.options().isEmpty())
+          .map(group -> group.options().getFirst())
+          .forEach(
+              option -> invocation.append(" " + option.longestName() + "=" + placeholder(option)));
       invocations.add(invocation.toString());
     }
     command

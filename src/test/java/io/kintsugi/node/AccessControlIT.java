@@ -86,7 +86,16 @@ class AccessControlIT {
           "GET /docs",
           "GET /docs/{file}",
           // Signing out must work after the token was revoked, and ends only the caller's session.
-          "DELETE /api/v1/session");
+          "DELETE /api/v1/session",
+          "GET /api/v1/login");
+
+  /// These check a password or the identity provider's response instead; see [LoginIT].
+  private static final Set<String> LOGIN_OPERATIONS =
+      Set.of(
+          "POST /api/v1/login/password",
+          "PUT /api/v1/login/password",
+          "POST /api/v1/login/oidc",
+          "POST /api/v1/login/oidc/callback");
 
   /// The operations other than GET that change nothing, and so may have a read permission.
   private static final Set<String> READ_ONLY_POSTS =
@@ -181,6 +190,10 @@ class AccessControlIT {
         // This node runs without analytics.
         int expected = operation.equals("GET /health") ? 503 : 200;
         assertThat(status(method, path, null)).as(operation).isEqualTo(expected);
+        continue;
+      }
+      if (LOGIN_OPERATIONS.contains(operation)) {
+        assertThat(status(method, path, null)).as(operation).isIn(400, 404);
         continue;
       }
       // One client would be throttled after all these failures.

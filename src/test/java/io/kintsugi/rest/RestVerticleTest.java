@@ -219,12 +219,12 @@ class RestVerticleTest extends RestFixture {
         // These need stored content; see BlockResourceTest and FederatedWriteIT.
         continue;
       }
-      if (template.matches("/api/v1/(users|tokens|keys|audit).*")) {
+      if (template.matches("/api/v1/(users|groups|access-policies|tokens|keys|audit).*")) {
         // AccessControlIT checks these against the real verticle.
         continue;
       }
-      if (template.matches("/(admin/policy/retention|api/v1/imports).*")) {
-        // RetentionIT and ImportIT check these against a running node.
+      if (template.matches("/(admin/policy/retention|api/v1/imports|api/v1/login).*")) {
+        // RetentionIT, ImportIT and LoginIT check these against a running node.
         continue;
       }
       if (template.matches("/(metrics/batch|insert|aggregate|analytics|compute|health)")

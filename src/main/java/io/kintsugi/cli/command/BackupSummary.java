@@ -28,6 +28,7 @@ final class BackupSummary {
       case "access.credential" -> "Tokens and S3 keys";
       case "access.identity_group" -> "Groups";
       case "access.identity_policy" -> "Access policies";
+      case "access.user_password" -> "Passwords";
       case "access.audit_entry" -> "Audit entries";
       case "alert.alert" -> "Alerts";
       case "alert.channel" -> "Notification channels";

@@ -25,6 +25,11 @@ public record Principal(
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
+  /// Starts the name of an identity from the OpenID Connect provider. No user's name has a colon.
+  public static final String EXTERNAL_NAME_PREFIX = "oidc:";
+
+  public static final String EXTERNAL_NAME_SYNTAX = EXTERNAL_NAME_PREFIX + "[\\w.~%@:-]{1,255}";
+
   /// The built-in user, who owns the configured and initial credentials.
   public static final String ADMIN_USER = "admin";
 
@@ -89,6 +94,10 @@ public record Principal(
 
   public boolean hasPolicies() {
     return policies != null;
+  }
+
+  public Principal withCredentialId(String value) {
+    return new Principal(user, value, permissions, grants, expires, unconfirmed, policies);
   }
 
   /// Returns the built-in user with all rights.

@@ -3,6 +3,7 @@ package io.kintsugi.rest.resource;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.contract.access.AccessContract.BrowserSession;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.rest.support.RestRequest;
@@ -47,13 +48,22 @@ public final class SessionResource {
     var key = SessionKey.generate();
     return authenticator
         .openSession(request.header("Authorization"), key.sessionId())
-        .map(session ->
-            withCookie(
-                toJson(requireNonNull(request.principal()))
-                    .put("session_key", key.value())
-                    .put("link_key", key.linkKey()),
-                new SessionCredentials(key.sessionId(), session.secret())
-                    .toSetCookie(request.http(), Duration.ofSeconds(session.lifetimeSeconds()))));
+        .map(session -> opened(request, key, requireNonNull(request.principal()), session));
+  }
+
+  /// Returns the response that hands a new session to the browser.
+  RestResponse opened(
+      RestRequest request, SessionKey key, Principal principal, BrowserSession session) {
+    var data = toJson(principal).put("session_key", key.value()).put("link_key", key.linkKey());
+    return withCookie(request, data, key.sessionId(), session);
+  }
+
+  static RestResponse withCookie(
+      RestRequest request, JsonObject data, String sessionId, BrowserSession session) {
+    return withCookie(
+        data,
+        new SessionCredentials(sessionId, session.secret())
+            .toSetCookie(request.http(), Duration.ofSeconds(session.lifetimeSeconds())));
   }
 
   private Future<RestResponse> signOut(RestRequest request) {

@@ -2,6 +2,7 @@ package io.kintsugi.s3.auth;
 
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -48,13 +49,13 @@ public final class S3Authenticator {
       var signature = SigV2Signature.parse(head, rawPath, hostBucket);
       return verify(
           attempt,
-          signature.accessKey(),
+          S3KeyRef.of(signature.accessKey(), head),
           credentials -> signature.authenticate(credentials, clock.instant()));
     }
     var signature = SigV4Signature.parse(head);
     return verify(
         attempt,
-        signature.accessKey(),
+        S3KeyRef.of(signature.accessKey(), head),
         credentials ->
             AuthenticatedRequest.authenticate(
                 head,
@@ -79,7 +80,7 @@ public final class S3Authenticator {
     }
     return verify(
         attempt,
-        signature.accessKey(),
+        S3KeyRef.of(signature.accessKey(), head),
         credentials -> {
           signature.verify(credentials);
           return new AuthenticatedRequest(
@@ -90,12 +91,36 @@ public final class S3Authenticator {
         });
   }
 
+  /// Verifies a call of AssumeRole, in any region, and returns its key. A temporary key is refused,
+  /// because it could otherwise extend its life or shed its session policy.
+  ///
+  /// @param bodySha256 computed from the body, so that the signature always covers the parameters
+  public Future<S3Credentials> authenticateSts(
+      Attempt attempt, S3RequestHead head, String bodySha256) {
+    var signature = SigV4Signature.parseSts(head);
+    var key = S3KeyRef.of(signature.accessKey(), head);
+    return verify(
+        attempt,
+        key,
+        credentials -> {
+          signature.checkTime(clock.instant());
+          signature.checkSignature(
+              head, bodySha256, credentials.stsSigningKey(signature.date(), signature.region()));
+          credentials.principalAt(clock.instant());
+          if (key.sessionToken() != null) {
+            throw S3GatewayException.of(
+                S3ErrorCode.ACCESS_DENIED, "A temporary key cannot call AssumeRole.");
+          }
+          return credentials;
+        });
+  }
+
   /// Returns the request with the current rights of its key. Fails if the key is no longer valid.
   public Future<AuthenticatedRequest> refresh(AuthenticatedRequest request) {
     if (request.principal().isAnonymous()) {
       return Future.succeededFuture(request);
     }
-    return keys.resolve(request.principal().credentialId())
+    return keys.resolve(S3KeyRef.of(request.principal().credentialId(), request.head()))
         .map(credentials ->
             new AuthenticatedRequest(
                 credentials.principalAt(clock.instant()),
@@ -104,9 +129,8 @@ public final class S3Authenticator {
                 request.signer()));
   }
 
-  private Future<AuthenticatedRequest> verify(
-      Attempt attempt, String accessKey, Function<S3Credentials, AuthenticatedRequest> check) {
-    var resolved = keys.resolve(accessKey);
+  private <T> Future<T> verify(Attempt attempt, S3KeyRef key, Function<S3Credentials, T> check) {
+    var resolved = keys.resolve(key);
     return resolved
         .map(check)
         .recover(cause -> {
@@ -125,9 +149,9 @@ public final class S3Authenticator {
   /// Returns null for errors that say nothing about the secret, such as a wrong region or clock.
   private static @Nullable LoginFailure loginFailureOf(Throwable cause) {
     return switch (S3GatewayException.from(cause).code()) {
-      case INVALID_ACCESS_KEY_ID -> LoginFailure.UNKNOWN;
+      case INVALID_ACCESS_KEY_ID, INVALID_TOKEN -> LoginFailure.UNKNOWN;
       case SIGNATURE_DOES_NOT_MATCH -> LoginFailure.WRONG_SIGNATURE;
-      case ACCESS_DENIED -> LoginFailure.REFUSED;
+      case ACCESS_DENIED, EXPIRED_TOKEN -> LoginFailure.REFUSED;
       default -> null;
     };
   }

@@ -2,7 +2,9 @@ package io.kintsugi.s3.auth;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.common.SigV4;
+import io.kintsugi.contract.access.LoginContract.ParentKey;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -44,8 +46,13 @@ public final class S3Credentials {
   }
 
   /// Returns the owner even if the key has expired, for the audit log.
-  Principal owner() {
+  public Principal owner() {
     return principal;
+  }
+
+  /// Identifies this key in the temporary keys that it obtains.
+  public ParentKey asParent() {
+    return new ParentKey(accessKey(), Digests.sha256Hex(secret));
   }
 
   /// Returns the owner of the key. Throws AccessDenied if the key has expired.
@@ -65,6 +72,10 @@ public final class S3Credentials {
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("HmacSHA1 is not available in this JDK", e);
     }
+  }
+
+  byte[] stsSigningKey(String date, String region) {
+    return SigV4.signingKey(secret, date, region, SigV4Signature.STS_SERVICE);
   }
 
   byte[] signingKey(String date, String region) {

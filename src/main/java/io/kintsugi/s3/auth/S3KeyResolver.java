@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 public final class S3KeyResolver {
   private @Nullable S3Credentials configured;
   private final CredentialCache<S3Credentials> stored;
+  private final TemporaryKeyResolver temporary;
 
   public S3KeyResolver(RuntimeEnvironment env, @Nullable S3Credentials configured) {
     this.configured = configured;
@@ -25,6 +26,7 @@ public final class S3KeyResolver {
                 env.bus()
                     .request(AccessContract.FIND_S3_KEY, new FindS3Key(accessKey))
                     .map(key -> new S3Credentials(key.principal(), key.secretKey())));
+    temporary = new TemporaryKeyResolver(env, this::resolve);
     env.bus().subscribe(AccessContract.CONFIGURATION_RELOADED, this::replaceConfiguredKey);
   }
 
@@ -33,6 +35,11 @@ public final class S3KeyResolver {
         credentials.accessKey() == null || credentials.secretKey() == null
             ? null
             : new S3Credentials(credentials.accessKey(), credentials.secretKey());
+  }
+
+  Future<S3Credentials> resolve(S3KeyRef key) {
+    var token = key.sessionToken();
+    return token == null ? resolve(key.accessKey()) : temporary.resolve(key.accessKey(), token);
   }
 
   /// Fails with InvalidAccessKeyId for an unknown key, and with a retryable error if the key cannot

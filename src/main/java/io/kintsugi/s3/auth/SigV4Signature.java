@@ -41,6 +41,7 @@ public record SigV4Signature(
     boolean presigned,
     long expiresSeconds) {
 
+  static final String STS_SERVICE = "sts";
   static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(15);
   private static final int MAX_SIGNED_HEADERS = 512;
   private static final long MAX_EXPIRES_SECONDS = Duration.ofDays(7).toSeconds();
@@ -71,7 +72,16 @@ public record SigV4Signature(
     if (authorization == null) {
       throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
     }
-    return fromHeader(head, authorization);
+    return fromHeader(head, authorization, "s3");
+  }
+
+  /// Parses the signature of a call of the Security Token Service.
+  static SigV4Signature parseSts(S3RequestHead head) {
+    var authorization = head.header("authorization");
+    if (authorization == null) {
+      throw S3GatewayException.of(S3ErrorCode.MISSING_AUTHENTICATION_TOKEN);
+    }
+    return fromHeader(head, authorization, STS_SERVICE);
   }
 
   static boolean isPresigned(S3RequestHead head) {
@@ -85,7 +95,8 @@ public record SigV4Signature(
         S3ErrorCode.INVALID_ARGUMENT, "Only one auth mechanism is allowed.");
   }
 
-  private static SigV4Signature fromHeader(S3RequestHead head, String authorization) {
+  private static SigV4Signature fromHeader(
+      S3RequestHead head, String authorization, String service) {
     if (!authorization.startsWith(SigV4.ALGORITHM + " ")) {
       throw authorization.startsWith("AWS")
           ? unsupported()
@@ -112,7 +123,8 @@ public record SigV4Signature(
     if (credential == null || signedHeaders == null || signature == null) {
       throw malformed(false, "Credential, SignedHeaders and Signature are required");
     }
-    return fromFields(head, credential, signedHeaders, signature, timestampOf(head), false, 0);
+    return fromFields(
+        head, service, credential, signedHeaders, signature, timestampOf(head), false, 0);
   }
 
   static S3GatewayException unsupported() {
@@ -144,7 +156,7 @@ public record SigV4Signature(
               + " X-Amz-Expires are required");
     }
     return fromFields(
-        head, credential, signedHeaders, signature, timestamp, true, parseExpires(expires));
+        head, "s3", credential, signedHeaders, signature, timestamp, true, parseExpires(expires));
   }
 
   private static long parseExpires(String text) {
@@ -161,6 +173,7 @@ public record SigV4Signature(
 
   private static SigV4Signature fromFields(
       S3RequestHead head,
+      String service,
       String credential,
       String signedHeaders,
       String signature,
@@ -170,10 +183,11 @@ public record SigV4Signature(
     var parts = credential.split("/", -1);
     int n = parts.length;
     if (n < 5 || !parts[n - 1].equals("aws4_request")) {
-      throw malformed(presigned, "the credential must end in <date>/<region>/s3/aws4_request");
+      throw malformed(
+          presigned, "the credential must end in <date>/<region>/" + service + "/aws4_request");
     }
-    if (!parts[n - 2].equals("s3")) {
-      throw malformed(presigned, "the service in the credential must be s3");
+    if (!parts[n - 2].equals(service)) {
+      throw malformed(presigned, "the service in the credential must be " + service);
     }
     if (parts[n - 3].length() > S3Region.MAX_LENGTH) {
       throw malformed(presigned, "the region in the credential is too long");

@@ -33,7 +33,8 @@ public final class AclCodec {
   private static final int MAX_ENTRIES = 100;
   private static final Pattern HEADER_GRANTEE =
       Pattern.compile("(id|uri|emailAddress) ?= ?\"?([^\"]+)\"?", Pattern.CASE_INSENSITIVE);
-  private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
+  private static final Pattern USER_NAME =
+      Pattern.compile(Principal.USER_NAME_SYNTAX + "|" + Principal.EXTERNAL_NAME_SYNTAX);
   private static final Map<String, String> GROUP_URIS =
       Map.of(
           AccessControlList.ALL_USERS, "http://acs.amazonaws.com/groups/global/AllUsers",

@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,7 @@ public final class S3Exchange {
   private final boolean expectsContinue;
   private @Nullable S3Operation operation;
   private @Nullable RequestAccess access;
+  private Function<S3GatewayException, XmlWriter> errorFormat = this::errorDocument;
   private Runnable disconnectHandler = () -> {};
   private ReadStream<Buffer> body;
   private @Nullable Consumer<Map<String, String>> successInterceptor;
@@ -350,6 +352,11 @@ public final class S3Exchange {
     }
   }
 
+  /// Replaces the error document of S3 with that of another service.
+  public void setErrorFormat(Function<S3GatewayException, XmlWriter> format) {
+    errorFormat = format;
+  }
+
   /// Sends an S3 error, or closes the connection if object data is already being sent.
   public void fail(Throwable cause) {
     var translated = S3GatewayException.from(cause);
@@ -359,11 +366,11 @@ public final class S3Exchange {
       lateErrorStatus = error.code().status();
     }
     if (keepAliveStarted) {
-      finishKeepAlive(errorDocument(error));
+      finishKeepAlive(errorFormat.apply(error));
     } else if (tryStartResponse(error.code().status())) {
       error.elements().forEach(this::putErrorHeader);
       putHeader("Content-Type", "application/xml");
-      end(errorDocument(error).toString().getBytes(StandardCharsets.UTF_8));
+      end(errorFormat.apply(error).toString().getBytes(StandardCharsets.UTF_8));
     } else if (!response().ended()) {
       abort();
     }

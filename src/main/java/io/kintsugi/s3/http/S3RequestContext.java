@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.ChecksumAlgorithm;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
 import io.kintsugi.s3.auth.PayloadSigningMode;
+import io.kintsugi.s3.auth.S3KeyRef;
 import io.kintsugi.s3.bucket.BucketDocuments;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -24,8 +25,12 @@ public record S3RequestContext(
   }
 
   /// Returns the access key, by which transfers share memory. It is empty for an anonymous request.
+  /// The temporary keys of a user count as one, because their number has no limit.
   public String caller() {
-    return authenticated.principal().credentialId();
+    var principal = authenticated.principal();
+    return S3KeyRef.of(principal.credentialId(), head()).sessionToken() == null
+        ? principal.credentialId()
+        : "sts:" + principal.user();
   }
 
   /// Returns the bucket event of a request that creates an object. The head of a form upload is

@@ -30,6 +30,7 @@ public enum S3ErrorCode {
       400,
       "EntityTooSmall",
       "Your proposed upload is smaller than the minimum allowed object size."),
+  EXPIRED_TOKEN(400, "ExpiredToken", "The provided token has expired."),
   ILLEGAL_LOCATION_CONSTRAINT(
       400,
       "IllegalLocationConstraintException",
@@ -87,6 +88,7 @@ public enum S3ErrorCode {
   INVALID_STORAGE_CLASS(
       400, "InvalidStorageClass", "The storage class that you specified is not valid."),
   INVALID_TAG(400, "InvalidTag", "The tag that you provided is not valid."),
+  INVALID_TOKEN(400, "InvalidToken", "The provided token is malformed or otherwise invalid."),
   INVALID_URI(400, "InvalidURI", "The specified URI could not be parsed."),
   KEY_IS_FOLDER(409, "KeyIsFolder", "A directory with this name exists on a target origin."),
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),
@@ -198,7 +200,19 @@ public enum S3ErrorCode {
       400,
       "UnresolvableGrantByEmailAddress",
       "No user has the email address that you provided as its name."),
-  SLOW_DOWN(503, "SlowDown", "Please reduce your request rate.");
+  SLOW_DOWN(503, "SlowDown", "Please reduce your request rate."),
+
+  // Only the Security Token Service returns these.
+  EXPIRED_IDENTITY_TOKEN(400, "ExpiredTokenException", "The identity token has expired."),
+  IDP_COMMUNICATION_ERROR(400, "IDPCommunicationError", "The provider cannot be reached."),
+  INVALID_ACTION(400, "InvalidAction", "Action must be AssumeRole or AssumeRoleWithWebIdentity."),
+  INVALID_IDENTITY_TOKEN(400, "InvalidIdentityToken", "The identity token is not valid."),
+  MALFORMED_POLICY_DOCUMENT(400, "MalformedPolicyDocument", "The session policy is not valid."),
+  MISSING_ACTION(400, "MissingAction", "A POST to / needs the parameter Action."),
+  MISSING_AUTHENTICATION_TOKEN(
+      403, "MissingAuthenticationToken", "The request needs an Authorization header."),
+  PACKED_POLICY_TOO_LARGE(400, "PackedPolicyTooLarge", "The session policy is too large."),
+  VALIDATION_ERROR(400, "ValidationError", "A parameter is not valid.");
 
   private final int status;
   private final String wireName;

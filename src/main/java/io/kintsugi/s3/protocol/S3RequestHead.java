@@ -53,7 +53,8 @@ public record S3RequestHead(
     return slash < 0 ? "/" : target.substring(slash);
   }
 
-  private static List<Param> parseQuery(String query) {
+  /// Decodes a query, or a form body with one character for each byte.
+  public static List<Param> parseQuery(String query) {
     var params = new ArrayList<Param>();
     for (var pair : query.split("&", -1)) {
       if (!pair.isEmpty()) {

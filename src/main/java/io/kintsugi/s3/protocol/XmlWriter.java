@@ -28,8 +28,12 @@ public final class XmlWriter {
 
   /// Starts a document in the S3 namespace.
   public static XmlWriter document(String root) {
+    return document(root, NAMESPACE);
+  }
+
+  public static XmlWriter document(String root, String namespace) {
     var xml = new XmlWriter();
-    xml.text.append('<').append(root).append(" xmlns=\"").append(NAMESPACE).append("\">");
+    xml.text.append('<').append(root).append(" xmlns=\"").append(namespace).append("\">");
     xml.openElements.push(root);
     return xml;
   }

@@ -32,11 +32,15 @@ public final class CredentialCache<V> {
 
   private final LongSupplier nanos;
   private final Function<String, Future<V>> lookup;
-  private final Cache<String, Entry<V>> entries =
-      Caffeine.newBuilder().maximumSize(MAX_ENTRIES).executor(Runnable::run).build();
+  private final Cache<String, Entry<V>> entries;
   private final Map<String, Entry<Future<V>>> pending = new HashMap<>();
 
   CredentialCache(LongSupplier nanos, Function<String, Future<V>> lookup) {
+    this(nanos, MAX_ENTRIES, lookup);
+  }
+
+  private CredentialCache(LongSupplier nanos, int maxEntries, Function<String, Future<V>> lookup) {
+    entries = Caffeine.newBuilder().maximumSize(maxEntries).executor(Runnable::run).build();
     this.nanos = nanos;
     this.lookup = lookup;
   }
@@ -46,7 +50,13 @@ public final class CredentialCache<V> {
   /// @param lookup fails with AUTH_ERROR for an unknown credential
   public static <V> CredentialCache<V> create(
       RuntimeEnvironment env, Function<String, Future<V>> lookup) {
-    var cache = new CredentialCache<>(env::nanos, lookup);
+    return create(env, MAX_ENTRIES, lookup);
+  }
+
+  /// For large entries, of which fewer must be kept.
+  public static <V> CredentialCache<V> create(
+      RuntimeEnvironment env, int maxEntries, Function<String, Future<V>> lookup) {
+    var cache = new CredentialCache<>(env::nanos, maxEntries, lookup);
     env.bus().subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> cache.clear());
     return cache;
   }

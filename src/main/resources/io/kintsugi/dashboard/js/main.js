@@ -8,7 +8,7 @@ import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
 import { QueryPage } from './pages/query.js';
 import { KeysPage } from './pages/keys.js';
-import { LoginPage } from './pages/login.js';
+import { LoginPage, finishProviderLogin } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
@@ -140,6 +140,7 @@ function Shell({ user }) {
 function App() {
   const user = session.use();
   const [error, setError] = useState();
+  const [loginError, setLoginError] = useState();
   useEffect(() => {
     const load = () =>
       request('GET', '/api/v1/session').then(session.set, (cause) => {
@@ -148,9 +149,12 @@ function App() {
         else setTimeout(load, SESSION_RETRY_MILLIS);
         setError(cause);
       });
-    load();
+    finishProviderLogin().catch(setLoginError).then(load);
   }, []);
-  if (user === null) return html`<${LoginPage} notice=${error?.status === 403 && error.message} />`;
+  useEffect(() => {
+    if (user) setLoginError();
+  }, [user]);
+  if (user === null) return html`<${LoginPage} notice=${loginError?.message ?? (error?.status === 403 && error.message)} />`;
   if (!user) return error && html`<${Empty} icon="plug" title="Waiting for the node">${error.message}<//>`;
   return html`<${Shell} user=${user} /><${Overlays} />`;
 }

@@ -1,0 +1,83 @@
+package io.kintsugi.access.oidc;
+
+import io.kintsugi.common.SigV4;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
+import io.kintsugi.contract.access.OidcSettings;
+import io.kintsugi.contract.access.Principal;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Turns verified claims into a name and the names of local groups.
+final class ClaimMapper {
+  private static final int MAX_NAME_CHARS = 255;
+
+  private final OidcSettings settings;
+
+  ClaimMapper(OidcSettings settings) {
+    this.settings = settings;
+  }
+
+  /// Returns whether the claims include those that are mapped.
+  boolean isComplete(JsonObject claims) {
+    return find(claims, settings.nameClaim()) != null
+        && find(claims, settings.groupsClaim()) != null;
+  }
+
+  /// Throws AUTH_ERROR if the claims give no usable name. The groups need not exist.
+  ExternalIdentity toIdentity(JsonObject claims) {
+    var subject = claims.getString("sub");
+    if (subject.length() > MAX_NAME_CHARS) {
+      throw IdentityTokenVerifier.invalid("its subject is too long");
+    }
+    return new ExternalIdentity(settings.issuer(), subject, nameOf(claims), groupsOf(claims));
+  }
+
+  /// Escapes the characters that have a meaning in keys, ACLs or policy patterns, so that the name
+  /// is safe in `${aws:username}`.
+  private String nameOf(JsonObject claims) {
+    var claim = settings.nameClaim();
+    if (!(find(claims, claim) instanceof String name) || name.isEmpty()) {
+      throw IdentityTokenVerifier.invalid("it lacks the claim " + claim);
+    }
+    if (claim.equals("email")
+        && "false".equals(String.valueOf(claims.getValue("email_verified")))) {
+      throw IdentityTokenVerifier.invalid("its email address is not verified");
+    }
+    var escaped = SigV4.uriEncode(name, false).replace("%40", "@").replace("%3A", ":");
+    if (escaped.length() > MAX_NAME_CHARS) {
+      throw IdentityTokenVerifier.invalid("its claim " + claim + " is too long");
+    }
+    return Principal.EXTERNAL_NAME_PREFIX + escaped;
+  }
+
+  private List<String> groupsOf(JsonObject claims) {
+    var mapping = settings.groups();
+    return textsOf(find(claims, settings.groupsClaim())).stream()
+        .flatMap(value -> Stream.ofNullable(mapping.isEmpty() ? value : mapping.get(value)))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  /// The name of a claim may itself contain dots, as a URL does.
+  private static @Nullable Object find(JsonObject claims, String path) {
+    int dot = path.indexOf('.');
+    if (claims.containsKey(path) || dot < 0) {
+      return claims.getValue(path);
+    }
+    return claims.getValue(path.substring(0, dot)) instanceof JsonObject nested
+        ? find(nested, path.substring(dot + 1))
+        : null;
+  }
+
+  /// Returns the strings of a claim that is one string or an array.
+  static List<String> textsOf(@Nullable Object claim) {
+    return (claim instanceof JsonArray array ? array.stream() : Stream.ofNullable(claim))
+        .filter(String.class::isInstance)
+        .map(String.class::cast)
+        .toList();
+  }
+}
