@@ -241,6 +241,10 @@ class RestVerticleTest extends RestFixture {
         // These need the access verticle; see AccessControlIT.
         continue;
       }
+      if (template.startsWith("/api/v1/notifications")) {
+        // These need a database.
+        continue;
+      }
       if (template.matches(".*/(objects|shards|events)")
           || operation.equals("POST /api/v1/session")) {
         // See DashboardIT and EventGatewayTest.
