@@ -99,8 +99,9 @@ class SingletonRunnerTest {
     assertThat(request.cause()).hasMessage("Node node-1 no longer runs the test service");
   }
 
+  /// With the long lease, the renewals are at 2.5, 30 and 60 s.
   @ParameterizedTest
-  @CsvSource({"120000, 2", "10000, 24"})
+  @CsvSource({"120000, 3", "10000, 24"})
   void idleNodeRenewsAsOftenAsItsLeaseRequires(long idleLeaseMillis, int renewalsPerMinute) {
     try (var node = new IdleFixture()) {
       var leases = new FakeLeases();
@@ -116,6 +117,7 @@ class SingletonRunnerTest {
       }
       assertThat(leases.requests).filteredOn(r -> r.idle() != null).hasSize(renewalsPerMinute);
 
+      node.advance(Duration.ofMillis(idleLeaseMillis > 10_000 ? 2_500 : 0));
       leases.requests.clear();
       node.setIdle(false);
       // With the longer lease, the renewal that was postponed goes out at once.
