@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.contract.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.ImportContract.ImportStep;
 import io.kintsugi.contract.ImportContract.PassReport;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogImportContract;
 import io.kintsugi.contract.catalog.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.core.FailureCode;
@@ -75,18 +77,25 @@ final class ImportPass {
 
   private Future<Void> noteVanishedBuckets(Set<String> names) {
     return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(null))
-        .onSuccess(found -> {
-          for (var claim : found.claims()) {
-            if (claim.importId().equals(pass.row().id()) && !names.contains(claim.bucket())) {
-              var message = "The source no longer lists the bucket. It was kept here.";
-              var code =
-                  pass.kind() == ImportStep.VERIFY
-                      ? ImportIssueCode.DIFFERENT
-                      : ImportIssueCode.CHANGED;
-              pass.tally().report(code, claim.bucket(), null, null, message);
-            }
-          }
-        })
-        .mapEmpty();
+        .compose(found ->
+            SequentialFutures.forEach(
+                found.claims().stream()
+                    .filter(claim ->
+                        claim.importId().equals(pass.row().id()) && !names.contains(claim.bucket()))
+                    .toList(),
+                claim -> noteIfKept(claim.bucket())));
+  }
+
+  /// A claim outlives its bucket, and one that is gone on both sides is no difference.
+  private Future<?> noteIfKept(String name) {
+    var message = "The source no longer lists the bucket. It was kept here.";
+    var code =
+        pass.kind() == ImportStep.VERIFY ? ImportIssueCode.DIFFERENT : ImportIssueCode.CHANGED;
+    return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
+        .onSuccess(_ -> pass.tally().report(code, name, null, null, message))
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
   }
 }

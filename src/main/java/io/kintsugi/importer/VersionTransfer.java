@@ -116,7 +116,11 @@ final class VersionTransfer {
             encryption(metadata),
             CALLER);
     var given = metadata.checksum();
-    var expected = given == null || (!whole && isComposite(given)) ? null : given;
+    // MinIO gives the single-part copy of a multipart object the composite checksum of the
+    // original.
+    boolean ofParts =
+        given != null && (whole ? given.type() == ChecksumType.COMPOSITE : isComposite(given));
+    var expected = ofParts ? null : given;
     return store(
             download,
             version.sizeBytes(),

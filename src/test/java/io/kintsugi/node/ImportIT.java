@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.alert.WebhookReceiver;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliResult;
 import io.kintsugi.rest.OpenApiValidator;
@@ -262,6 +263,58 @@ class ImportIT {
             "retagged=old retagged",
             "tagged-here=old tagged-here");
     assertThat(s3().getObjectTagging(r -> r.bucket("plain").key("retagged")).tagSet()).hasSize(1);
+  }
+
+  @Test
+  void eventsNameVersionsByTheIdsOfTheSource() throws Exception {
+    var bucket = source.bucket("announced").versioned();
+    var id = begin(0, "announced");
+    try (var webhook = new WebhookReceiver()) {
+      BucketEvents.subscribe(
+          node, "announced", webhook, "s3:ObjectCreated:*", "s3:ObjectRemoved:*");
+      bucket.add("key", "null", bytes("before versioning"));
+      bucket.add("key", AWS_ID, bytes("second"));
+      var parts = bucket.add("key", uuid(), PART, bytes("tail"));
+      var marker = bucket.add("key", uuid());
+
+      run(0, "sync " + id);
+      var tag = software.amazon.awssdk.services.s3.model.Tag.builder().key("a").value("b").build();
+      for (var version : List.of(AWS_ID, "null")) {
+        s3().putObjectTagging(r ->
+            r.bucket("announced").key("key").versionId(version).tagging(t -> t.tagSet(tag)));
+        s3().deleteObject(r -> r.bucket("announced").key("key").versionId(version));
+      }
+
+      await().atMost(BucketEvents.TIMEOUT).until(() -> webhook.requests.size() >= 8);
+      assertThat(webhook.requests)
+          .extracting(request -> BucketEvents.objectOf(request.json()).getString("versionId", ""))
+          .containsExactly("", AWS_ID, parts.id, marker.id, AWS_ID, AWS_ID, "", "");
+    }
+  }
+
+  @Test
+  void copyThatKeptTheCompositeChecksumOfItsOriginalIsImported() {
+    var copy = source.bucket("renamed").add("copy", "null", bytes("once in two parts"));
+    copy.headers.put("x-amz-checksum-crc32", "AAAAAA==-2");
+
+    var id = begin(0, "renamed");
+
+    assertEqualToSource("renamed");
+    run(0, "finish " + id);
+  }
+
+  @Test
+  void bucketThatLeftTheSourceFailsTheVerificationUntilItIsDeletedHere() throws Exception {
+    try (var other = new ScriptedS3Source()) {
+      other.bucket("scratch");
+      var id = run(0, "start " + other.url()).path("id").asText();
+      other.removeBucket("scratch");
+      assertThat(issues(run(1, "finish " + id))).containsExactly("different ");
+
+      s3().deleteBucket(r -> r.bucket("scratch"));
+
+      assertThat(issues(run(0, "finish " + id))).isEmpty();
+    }
   }
 
   @Test

@@ -155,6 +155,10 @@ public final class ScriptedS3Source implements AutoCloseable {
     return buckets.computeIfAbsent(name, _ -> new SourceData());
   }
 
+  public void removeBucket(String name) {
+    buckets.remove(name);
+  }
+
   private void handle(HttpExchange exchange) throws IOException {
     methods.add(exchange.getRequestMethod());
     // The server would otherwise delay each body until its headers are acknowledged.

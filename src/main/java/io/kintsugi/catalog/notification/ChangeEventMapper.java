@@ -7,6 +7,7 @@ import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
 import io.kintsugi.catalog.changelog.format.StoredObjectInfo;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
 import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.notification.BucketEvent;
 import io.kintsugi.core.JsonCodec;
@@ -14,6 +15,7 @@ import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +53,18 @@ final class ChangeEventMapper {
       String versionId,
       @Nullable Boolean nullVersion,
       @Nullable StoredObjectInfo info,
-      @Nullable String event) {}
+      @Nullable String event,
+      @Nullable Map<String, String> attributes,
+      @Nullable String importedId) {
+    /// Returns the id that clients see, or null for the null version.
+    @Nullable String publicId() {
+      if (!Boolean.FALSE.equals(nullVersion)) {
+        return null;
+      }
+      var stored = info == null ? attributes : info.attributes();
+      return toPublicId(versionId, stored == null ? importedId : stored.get(ImportAttributes.ID));
+    }
+  }
 
   record NamedChange(String name) {}
 
@@ -91,7 +104,7 @@ final class ChangeEventMapper {
         requireNonNullElse(change.event(), usualType.label()),
         change.bucket(),
         change.key(),
-        Boolean.FALSE.equals(change.nullVersion()) ? change.versionId() : null,
+        change.publicId(),
         change.info());
   }
 
@@ -101,8 +114,13 @@ final class ChangeEventMapper {
     if (event == null) {
       return null;
     }
-    var versionId = event.nullVersion() ? null : change.versionId();
+    var importedId = change.attributes().get(ImportAttributes.ID);
+    var versionId = event.nullVersion() ? null : toPublicId(change.versionId(), importedId);
     return create(event.type(), change.bucket(), change.key(), versionId, event.info());
+  }
+
+  private static String toPublicId(String versionId, @Nullable String importedId) {
+    return importedId != null && ImportAttributes.isVersionId(importedId) ? importedId : versionId;
   }
 
   private @Nullable BucketEvent ofFile() {

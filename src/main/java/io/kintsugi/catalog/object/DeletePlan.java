@@ -14,6 +14,7 @@ import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.ImportAttributes;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -53,6 +54,7 @@ public final class DeletePlan {
   private final Set<UUID> deleted = new LinkedHashSet<>();
   private final Set<UUID> locked = new HashSet<>();
   private final Set<UUID> lockedDespiteBypass = new HashSet<>();
+  private final Map<UUID, String> sourceIds = new HashMap<>();
   private final List<DeletedKey> results = new ArrayList<>();
   private final ChangeSequencer sequencer = new ChangeSequencer();
 
@@ -92,8 +94,12 @@ public final class DeletePlan {
     stateOf(key).importedIds.put(importedId, versionId);
   }
 
-  /// Records whether Object Lock protects a version at the given time.
+  /// Records whether Object Lock protects a version at the given time, and its imported id.
   void setAttributes(UUID versionId, Map<String, String> attributes, Instant lockTime) {
+    var importedId = attributes.get(ImportAttributes.ID);
+    if (importedId != null) {
+      sourceIds.put(versionId, importedId);
+    }
     if (ObjectLockDecision.preventsDeletion(attributes, lockTime, false)) {
       locked.add(versionId);
     }
@@ -180,7 +186,8 @@ public final class DeletePlan {
               SqlIds.hex(id),
               null,
               target.nullVersion(),
-              expiry ? BucketEventType.EXPIRY.label() : null));
+              expiry ? BucketEventType.EXPIRY.label() : null,
+              sourceIds.get(id)));
       sequencer.deleteVersion(id);
       deleted.add(id);
       if (target.etag() == null) {

@@ -100,7 +100,7 @@ public final class VersionAttributeUpdater {
     var info = head.info().withAttributes(Map.of());
     return new AttributeEvent(
         eventTypeOf(request).label(),
-        !head.versionId().equals(head.publicId()),
+        head.publicId() == null || head.publicId().equals(VersioningMode.NULL_ID),
         StoredObjectMapper.toStored(info));
   }
 

@@ -57,15 +57,17 @@ public final class ObjectChanges {
   /// @param unused always null
   /// @param nullVersion whether it was written while versioning was off, if that is known
   /// @param event the label of its bucket event; null unless the version has expired
+  /// @param importedId the id that it had at its source; null unless it was imported
   public record VersionDeleted(
       String bucket,
       String key,
       String versionId,
       @JsonProperty("wanted") @Nullable String unused,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean nullVersion,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String importedId) {
     public VersionDeleted(String bucket, String key, String versionId) {
-      this(bucket, key, versionId, null, null, null);
+      this(bucket, key, versionId, null, null, null, null);
     }
   }
 
