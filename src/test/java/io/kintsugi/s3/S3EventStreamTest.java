@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.notification.BucketEvent;
 import io.kintsugi.contract.notification.CatalogNotificationContract;
@@ -112,6 +113,36 @@ class S3EventStreamTest {
       bus.publish(CatalogNotificationContract.EVENTS_AVAILABLE, new EventsAvailable());
       assertReceives(fast, first, last);
       assertReceives(slow, first, last);
+    }
+  }
+
+  @Test
+  void streamEndsWhenItsAccessKeyGetsAnotherSecret() throws Exception {
+    try (var socket = listen()) {
+      configureSecret("rotated-secret", 403);
+      var lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+      long next = endSeq + 1;
+      endSeq = next;
+      bus.publish(CatalogNotificationContract.EVENTS_AVAILABLE, new EventsAvailable());
+
+      for (var line = lines.readLine(); !"0".equals(line); line = lines.readLine()) {
+        assertThat(line).doesNotContain("eventName");
+      }
+    } finally {
+      configureSecret(S3GatewayFixture.SECRET_KEY, 200);
+    }
+  }
+
+  /// Returns once both gateway instances answer the usual secret with this status.
+  private static void configureSecret(String secret, int status) throws IOException {
+    bus.publish(
+        AccessContract.CONFIGURATION_RELOADED,
+        new AccessContract.ConfiguredCredentials(null, S3GatewayFixture.ACCESS_KEY, secret));
+    for (int inSequence = 0; inSequence < 2; ) {
+      try (var client = new RawS3Client(gateway.port)) {
+        client.send(client.signedHead("GET", "/watched/key", "UNSIGNED-PAYLOAD", Map.of()));
+        inSequence = client.receive(false).status() == status ? inSequence + 1 : 0;
+      }
     }
   }
 

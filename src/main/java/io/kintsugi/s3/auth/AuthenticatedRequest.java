@@ -13,11 +13,13 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param head includes the headers that a presigned URL carried in its query
 /// @param signer computes the expected chunk signatures, or null if chunks are not signed
+/// @param key the key whose secret was proven, or null if the request is anonymous
 public record AuthenticatedRequest(
     Principal principal,
     S3RequestHead head,
     PayloadSigningMode payload,
-    @Nullable ChunkSigner signer) {
+    @Nullable ChunkSigner signer,
+    @Nullable S3Credentials key) {
   /// Verifies the signature without reading the body. Throws [S3GatewayException] if it is invalid.
   ///
   /// @param region the region that the request must be signed for, or null for any
@@ -41,17 +43,18 @@ public record AuthenticatedRequest(
         payload,
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
             ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())
-            : null);
+            : null,
+        credentials);
   }
 
   public AuthenticatedRequest withNormalizedOptions() {
     return new AuthenticatedRequest(
-        principal, RequestOptionNormalizer.normalize(head), payload, signer);
+        principal, RequestOptionNormalizer.normalize(head), payload, signer, key);
   }
 
   public static AuthenticatedRequest anonymous(S3RequestHead head) {
     return new AuthenticatedRequest(
-        Principal.ANONYMOUS, head, PayloadSigningMode.withoutSigV4(head), null);
+        Principal.ANONYMOUS, head, PayloadSigningMode.withoutSigV4(head), null, null);
   }
 
   static S3GatewayException invalidAccessKey(String accessKey) {

@@ -87,7 +87,8 @@ public final class S3Authenticator {
               credentials.principalAt(clock.instant()),
               head,
               new PayloadSigningMode.Unsigned(),
-              null);
+              null,
+              credentials);
         });
   }
 
@@ -115,18 +116,25 @@ public final class S3Authenticator {
         });
   }
 
-  /// Returns the request with the current rights of its key. Fails if the key is no longer valid.
+  /// Returns the request with the current rights of its key. Fails if the key is no longer valid,
+  /// or if its access key has been given another secret.
   public Future<AuthenticatedRequest> refresh(AuthenticatedRequest request) {
-    if (request.principal().isAnonymous()) {
+    var proven = request.key();
+    if (proven == null) {
       return Future.succeededFuture(request);
     }
-    return keys.resolve(S3KeyRef.of(request.principal().credentialId(), request.head()))
-        .map(credentials ->
-            new AuthenticatedRequest(
-                credentials.principalAt(clock.instant()),
-                request.head(),
-                request.payload(),
-                request.signer()));
+    return keys.resolve(S3KeyRef.of(proven.accessKey(), request.head()))
+        .map(credentials -> {
+          if (!credentials.hasSameSecret(proven)) {
+            throw AuthenticatedRequest.invalidAccessKey(proven.accessKey());
+          }
+          return new AuthenticatedRequest(
+              credentials.principalAt(clock.instant()),
+              request.head(),
+              request.payload(),
+              request.signer(),
+              credentials);
+        });
   }
 
   private <T> Future<T> verify(Attempt attempt, S3KeyRef key, Function<S3Credentials, T> check) {

@@ -50,6 +50,10 @@ public final class S3Credentials {
     return principal;
   }
 
+  boolean hasSameSecret(S3Credentials other) {
+    return Digests.constantTimeEquals(secret, other.secret);
+  }
+
   /// Identifies this key in the temporary keys that it obtains.
   public ParentKey asParent() {
     return new ParentKey(accessKey(), Digests.sha256Hex(secret));

@@ -172,7 +172,11 @@ record SigV2Signature(
           Map.of("AWSAccessKeyId", accessKey));
     }
     return new AuthenticatedRequest(
-        credentials.principalAt(now), head, PayloadSigningMode.withoutSigV4(head), null);
+        credentials.principalAt(now),
+        head,
+        PayloadSigningMode.withoutSigV4(head),
+        null,
+        credentials);
   }
 
   /// Returns the strings that clients sign for this request.

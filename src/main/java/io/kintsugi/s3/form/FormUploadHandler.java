@@ -120,7 +120,8 @@ public final class FormUploadHandler {
             context.authenticated().principal(),
             new S3RequestHead(head.method(), head.path(), head.params(), headers),
             context.authenticated().payload(),
-            null);
+            null,
+            context.authenticated().key());
     context.exchange().replaceBody(new SpooledFileStream(spool, blockBytes));
     context.exchange().interceptSuccess(putHeaders -> respond(upload, putHeaders));
     return pipeline.route(
