@@ -64,6 +64,13 @@ public final class MinioPolicyTranslator {
           S3Action.DELETE_OBJECT, S3Action.DELETE_OBJECT_VERSION,
           S3Action.LIST_BUCKET, S3Action.LIST_BUCKET_VERSIONS);
 
+  /// MinIO opens a bucket only through its policy. Whoever may not set that must not get these.
+  private static final Set<S3Action> OPENS_BUCKET =
+      Set.of(
+          S3Action.PUT_BUCKET_ACL,
+          S3Action.PUT_PUBLIC_ACCESS_BLOCK,
+          S3Action.PUT_OWNERSHIP_CONTROLS);
+
   private final Set<String> notes = new LinkedHashSet<>();
 
   private MinioPolicyTranslator() {}
@@ -156,6 +163,9 @@ public final class MinioPolicyTranslator {
       }
       if (listRestricts && action == S3Action.GET_OBJECT_VERSION) {
         added.add(S3Action.GET_OBJECT);
+      }
+      if (listRestricts && action == S3Action.PUT_BUCKET_POLICY) {
+        added.addAll(OPENS_BUCKET);
       }
     }
     added.removeAll(named);

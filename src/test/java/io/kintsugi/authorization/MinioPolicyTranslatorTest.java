@@ -95,6 +95,32 @@ class MinioPolicyTranslatorTest {
     assertThat(allowed(translation)).isEqualTo("list versions delv");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        ALLOW_ALL + ",{'Effect':'Deny','Action':'s3:PutBucketPolicy','Resource':'@bkt'}",
+        "{'Effect':'Allow','NotAction':'s3:*BucketPolicy','Resource':'@*'}"
+      })
+  void callerWhoMayNotSetTheBucketPolicyCannotOpenTheBucketOtherwise(String statements)
+      throws IOException {
+    var caller =
+        new Principal("ann", "KEY", List.of(), Map.of(), null)
+            .withAttachedPolicies(List.of(translate(statements).document()));
+    var actions =
+        List.of(
+            S3Action.PUT_BUCKET_ACL,
+            S3Action.PUT_PUBLIC_ACCESS_BLOCK,
+            S3Action.PUT_OWNERSHIP_CONTROLS,
+            S3Action.PUT_BUCKET_TAGGING);
+
+    assertThat(actions)
+        .filteredOn(action ->
+            BucketAccessRules.DEFAULT
+                .decide(new AccessRequest(caller, action, "bkt", null, _ -> List.of()), Map.of())
+                .isAllowed())
+        .containsExactly(S3Action.PUT_BUCKET_TAGGING);
+  }
+
   @Test
   void orderOfListsAndDenialsOfAdministrationDoNotMatter() throws IOException {
     var allow = "{'Effect':'Allow','Action':[%s],'Resource':'@*'}";
