@@ -222,7 +222,9 @@ public final class MinioPolicyTranslator {
       for (var key : sortedFields(operator.getValue()).entrySet()) {
         var probe = result.deepCopy();
         probe.putObject("Condition").putObject(operator.getKey()).set(key.getKey(), key.getValue());
-        if (isValid(toDocument(List.of(probe)))) {
+        // In MinIO, service accounts and temporary keys have another type than their user.
+        if (!key.getKey().equalsIgnoreCase(ConditionKeys.PRINCIPAL_TYPE)
+            && isValid(toDocument(List.of(probe)))) {
           putAll(
               conditions.withObjectProperty(operator.getKey()),
               key.getKey(),

@@ -73,6 +73,7 @@ class MinioPolicyTranslatorTest {
       strings = {
         "'Action':'s3:*','Resource':'@*','Condition':{'StringEquals':{'aws:groups':'x'}}",
         "'Action':'s3:*','Resource':'@*','Condition':{'BinaryEquals':{'s3:prefix':'x'}}",
+        "'Action':'s3:*','Resource':'@*','Condition':{'StringLike':{'aws:principaltype':'User'}}",
         "'Action':'s3:*','Resource':'@*','Condition':'x'",
         "'Action':'s3:*','Resource':'@bkt/${jwt:sub}/*'",
         "'Action':'s3:*','NotResource':'@bkt/${jwt:sub}/*'",
