@@ -10,8 +10,6 @@ import io.kintsugi.rest.OpenApiValidator;
 import io.kintsugi.rest.RestTestClient;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
@@ -27,17 +25,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.WindowType;
@@ -47,87 +41,22 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/// Uses the dashboard of a node in `serve` mode through Chromium (D4, F7). The page is loaded once;
-/// [#assertPageWasNotReloadedOrTakenOver] checks that.
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+/// Uses the dashboard of a node through Chromium (D4, F7).
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-class DashboardIT {
-  private static final String MARKUP = "<img src=x onerror=window.intact=false>";
+class DashboardIT extends DashboardFixture {
   private static final String PHOTOS = "/api/v1/buckets/photos";
   private static final String ALERTS = "/api/v1/monitoring/alerts";
   private static final String KEY = "X-Session-Key";
   private static final int LAST = Integer.MAX_VALUE;
 
-  private Path temp;
-  private RunningNode node;
-  private RestTestClient rest;
-  private HeadlessBrowser browser;
-  private String adminToken;
-  private JsonObject browserToken;
-
   @BeforeAll
-  void signIn(@TempDir Path directory) throws Exception {
-    temp = directory;
-    int port;
-    try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      port = socket.getLocalPort();
-    }
-    var flags = "serve --listen=127.0.0.1 --tls=off --origins=4 --s3-port 0 --http-port " + port;
-    node = RunningNode.start(temp.resolve("data"), flags.split(" ", -1));
-    rest = new RestTestClient(port);
-    adminToken =
-        node.outputLines().stream()
-            .filter(line -> line.contains("KINTSUGI_TOKEN="))
-            .map(line -> line.substring(line.indexOf('=') + 1).strip())
-            .findFirst()
-            .orElseThrow();
+  void createBucket() {
     admin("PUT", PHOTOS, "{}");
-    browserToken = admin("POST", "/api/v1/tokens", "{}");
-
-    browser = new HeadlessBrowser(Files.createDirectory(temp.resolve("downloads")));
-    browser.driver().get(node.httpUrl());
-    browser.type("[name=token]", "wrong", Keys.ENTER);
-    browser.awaitText("[role=alert]", "Invalid or expired");
-    browser.type("[name=token]", browserToken.getString("token"), Keys.ENTER);
-    browser.awaitText("#connection", "Live");
-    browser.driver().executeScript("window.intact = true");
-  }
-
-  @AfterAll
-  void stop() {
-    // The fields are null if the setup failed part-way.
-    try (var _ = node;
-        var _ = rest;
-        var _ = browser) {}
-  }
-
-  private RestTestClient.Response call(
-      String token, String method, String path, @Nullable String body) {
-    return rest.call(method, path, body, "Authorization", "Bearer " + token);
-  }
-
-  private JsonObject admin(String method, String path, @Nullable String body) {
-    var response = call(adminToken, method, path, body);
-    assertThat(response.status()).as(response.response().body()).isBetween(200, 201);
-    return response.data();
   }
 
   private void createAlert(String title) {
     var alert = JsonObject.of("severity", "warning", "source", "system", "title", title);
     admin("POST", ALERTS, alert.encode());
-  }
-
-  private void open(String route) {
-    browser.driver().executeScript("location.hash = arguments[0]", "#/" + route);
-  }
-
-  private String textOf(String selector) {
-    return browser.driver().findElement(By.cssSelector(selector)).getText();
-  }
-
-  private void assertPageWasNotReloadedOrTakenOver() {
-    assertThat(browser.driver().executeScript("return window.intact")).isEqualTo(true);
-    assertThat(browser.driver().findElements(By.cssSelector("main img"))).isEmpty();
   }
 
   @Test
@@ -328,7 +257,7 @@ class DashboardIT {
         .forEach((route, text) -> {
           open(route);
           browser.awaitText("main", text);
-          browser.awaitAbsent("main .spinner-border");
+          browser.assertAccessible();
         });
     open("query");
     browser.awaitText("main", "Run query");
@@ -668,8 +597,9 @@ class DashboardIT {
     }
     assertThat(rest.call("GET", PHOTOS, null, "Cookie", cookie, KEY, key).status()).isEqualTo(401);
 
-    browser.type("[name=token]", browserToken.getString("token"), Keys.ENTER);
-    browser.awaitText("#connection", "Live");
+    browser.type("[name=token]", "wrong", Keys.ENTER);
+    browser.awaitText("[role=alert]", "Invalid or expired");
+    signInWithToken(browserToken.getString("token"));
     browser.driver().navigate().refresh();
     browser.awaitText("#connection", "Live");
   }

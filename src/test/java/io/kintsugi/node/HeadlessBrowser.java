@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,6 +26,25 @@ import org.openqa.selenium.logging.LogType;
 /// Drives the Chromium on the PATH. Every action waits until its element exists.
 final class HeadlessBrowser implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private static final Path AXE =
+      Path.of("target/servers/axe-core/node_modules/axe-core/axe.min.js");
+
+  /// Colours in transition have no defined contrast, so transitions are ended first.
+  private static final String FIND_VIOLATIONS =
+      """
+      const [theme, done] = arguments;
+      document.documentElement.dataset.bsTheme = theme;
+      requestAnimationFrame(() => requestAnimationFrame(async () => {
+        document.getAnimations().forEach((animation) => animation instanceof CSSTransition && animation.finish());
+        const { violations } = await axe.run({ resultTypes: ['violations'], preload: false });
+        const found = violations.flatMap(({ id, nodes }) =>
+          nodes.map((node) => `${location.hash} (${theme}) ${id}: ${node.html} ${node.failureSummary}`));
+        const { scrollWidth, clientWidth } = document.documentElement;
+        if (scrollWidth > clientWidth) found.push(`${location.hash} is ${scrollWidth} px wide in ${clientWidth} px`);
+        done(found.join('\\n'));
+      }));
+      """;
 
   private final ChromeDriver driver;
 
@@ -111,6 +132,34 @@ final class HeadlessBrowser implements AutoCloseable {
           }
           field.sendKeys(keys);
         });
+  }
+
+  /// Chooses the option with this text in the `select` element with this name.
+  void select(String name, String text) {
+    var option = "//select[@name='%s']//option[normalize-space()='%s']".formatted(name, text);
+    eventually().untilAsserted(() -> driver.findElement(By.xpath(option)).click());
+  }
+
+  /// Checks what is on screen with axe-core: in the light theme at the usual width, and in the dark
+  /// theme on a phone, where nothing may be wider than the screen.
+  void assertAccessible() {
+    if (!Boolean.TRUE.equals(driver.executeScript("return 'axe' in window"))) {
+      try {
+        driver.executeScript(Files.readString(AXE));
+      } catch (IOException e) {
+        throw new UncheckedIOException("axe-core is not installed; see bin/verify", e);
+      }
+    }
+    awaitAbsent("main .spinner-border");
+    driver.executeCdpCommand(
+        "Emulation.setDeviceMetricsOverride",
+        Map.of("width", 375, "height", 740, "deviceScaleFactor", 1, "mobile", false));
+    try {
+      assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "dark")).isEqualTo("");
+    } finally {
+      driver.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
+    }
+    assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "light")).isEqualTo("");
   }
 
   /// Returns the errors that the page has logged since the previous call.

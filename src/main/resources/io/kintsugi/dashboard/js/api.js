@@ -9,6 +9,18 @@ const TIMEOUT_MILLIS = 70_000;
 /** The signed-in user; null if a login is required, undefined until that is known. */
 export const session = createStore(undefined);
 
+/** True while the page waits, with its state intact, for the user to sign in again. */
+export const sessionExpired = createStore(false);
+
+let renewal;
+
+/** Shows the login, and resolves when the same user has signed in again. */
+export function signInAgain() {
+  renewal ??= Promise.withResolvers();
+  sessionExpired.set(true);
+  return renewal.promise;
+}
+
 export function can(permission) {
   return session.get()?.permissions.includes(permission) ?? false;
 }

@@ -163,7 +163,10 @@ function readForm(form) {
   const values = {};
   for (const field of form.elements) {
     if (!field.name) continue;
-    if (field.type === 'checkbox') values[field.name] = field.checked;
+    if (field.dataset.choice) values[field.name] = [...(values[field.name] ?? []), ...(field.checked ? [field.value] : [])];
+    else if (field.type === 'checkbox') values[field.name] = field.checked;
+    else if (field.type === 'radio') values[field.name] = field.checked ? field.value : values[field.name];
+    else if (field.type === 'file') values[field.name] = field.files[0];
     else if (field.value !== '') values[field.name] = field.type === 'number' ? field.valueAsNumber : field.value;
   }
   return values;
@@ -195,21 +198,32 @@ export function Form({ onSubmit, submitLabel, danger, readOnly, extraActions, ch
     </form>`;
 }
 
-export function FormDialog({ title, onSubmit, done, ...form }) {
+export function FormDialog({ title, wide, onSubmit, done, ...form }) {
   async function submit(values) {
+    const shown = dialog.get();
     await onSubmit(values);
-    closeDialog();
-    toast(done);
+    // The action may have shown its result in another dialog.
+    if (dialog.get() === shown) closeDialog();
+    if (done) toast(done);
   }
   const cancel = html`<button type="button" class="btn btn-default" onClick=${closeDialog}>Cancel</button>`;
-  return html`<${Dialog} title=${title}><${Form} ...${form} onSubmit=${submit} extraActions=${cancel} /><//>`;
+  return html`<${Dialog} title=${title} wide=${wide}><${Form} ...${form} onSubmit=${submit} extraActions=${cancel} /><//>`;
 }
 
-/** A button that asks for confirmation before it runs the action. */
-export function ConfirmButton({ label, title, action, done, style, children }) {
+/**
+ * A button that states the consequence, given as its children, before it runs the action.
+ *
+ * @param confirmName for an action that destroys data: the name that the user has to type
+ */
+export function ConfirmButton({ label, title, action, done, style, confirmName, children }) {
+  function submit({ confirmation }) {
+    if (confirmName && confirmation !== confirmName) throw new Error(`Type ${confirmName} to confirm.`);
+    return action();
+  }
   const content = html`
-    <${FormDialog} title=${title} submitLabel=${label} danger onSubmit=${action} done=${done}>
+    <${FormDialog} title=${title} submitLabel=${label} danger onSubmit=${submit} done=${done}>
       <p class="full">${children}</p>
+      ${confirmName && html`<${Field} name="confirmation" label=${html`Type <code>${confirmName}</code> to confirm`} required />`}
     <//>`;
   return html`<${DialogButton} dialog=${content} style=${style}>${label}<//>`;
 }
@@ -234,8 +248,42 @@ export function Field({ label, help, options, value, type = 'text', half, ...att
         ? html`<select class="form-select" ...${shared}>
             ${choices.map(([key, text]) => html`<option value=${key} defaultSelected=${key === value}>${text}</option>`)}
           </select>`
-        : html`<input class="form-control" type=${type} defaultValue=${value ?? ''} autocomplete="off" ...${shared} />`}
+        : type === 'textarea'
+          ? html`<textarea class="form-control font-monospace" rows="12" spellcheck=${false} defaultValue=${value ?? ''} ...${shared}></textarea>`
+          : html`<input class="form-control" type=${type} defaultValue=${value ?? ''} autocomplete="off" ...${shared} />`}
       ${helpText}
+    </div>`;
+}
+
+/**
+ * A group of check boxes, whose form value is the array of the checked keys.
+ *
+ * @param options keys, or pairs of key and label
+ */
+export function Choices({ name, label, options, value = [], empty = 'None to choose from.' }) {
+  return html`
+    <fieldset class="full choices">
+      <legend class="form-label">${label}</legend>
+      ${options.map((option) => (Array.isArray(option) ? option : [option, option])).map(([key, text]) => html`
+        <label class="form-check" key=${key}>
+          <input class="form-check-input" type="checkbox" data-choice name=${name} value=${key} defaultChecked=${value.includes(key)} /> ${text}
+        </label>`)}
+      ${!options.length && html`<${Detail}>${empty}<//>`}
+    </fieldset>`;
+}
+
+/** Text to paste elsewhere, with a button that copies it. */
+export function Copyable({ text, block }) {
+  const element = useRef();
+  async function copy() {
+    // Browsers offer the clipboard API only over HTTPS and on localhost.
+    if (navigator.clipboard) return navigator.clipboard.writeText(text);
+    getSelection().selectAllChildren(element.current);
+    if (!document.execCommand('copy')) throw new Error('The text is selected. Copy it with the keyboard.');
+  }
+  return html`
+    <div class="copyable ${block ? 'block' : ''}">
+      <code ref=${element}>${text}</code><${ActionButton} action=${copy} done="Copied">Copy<//>
     </div>`;
 }
 

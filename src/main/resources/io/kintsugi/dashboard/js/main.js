@@ -19,12 +19,12 @@ const SESSION_RETRY_MILLIS = 2_000;
 
 const PAGES = [
   { name: '', title: 'Overview', icon: 'shield-check', component: OverviewPage },
+  { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage },
   { name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
   { name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
   { name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
   { name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
   { name: 'query', title: 'Query', icon: 'search', component: QueryPage },
-  { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage },
   { name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
   { name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
