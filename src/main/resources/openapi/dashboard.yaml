@@ -7,7 +7,7 @@ paths:
       operationId: getSession
       summary: Get the caller's name and rights
       tags: [dashboard]
-      x-permission: monitoring:read
+      x-permission: authenticated
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BrowserSession"}}
     post:
@@ -17,7 +17,7 @@ paths:
         Sets a cookie, which is accepted only together with the returned session_key in the header
         X-Session-Key. Downloads and event connections may pass link_key in the query instead.
       tags: [dashboard]
-      x-permission: monitoring:read
+      x-permission: authenticated
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BrowserSession"}}
     delete:

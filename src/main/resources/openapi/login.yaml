@@ -22,9 +22,8 @@ paths:
       operationId: signInWithPassword
       summary: Exchange a user's password for a browser session
       description: >-
-        The session is that of POST /api/v1/session, with all rights of the user, who needs
-        monitoring:read. An unknown user, a disabled user and a wrong password get the same 401.
-        Too many attempts get 429.
+        The session is that of POST /api/v1/session, with all rights of the user. An unknown user, a
+        disabled user and a wrong password get the same 401. Too many attempts get 429.
       tags: [login]
       x-permission: public
       requestBody:
@@ -93,7 +92,7 @@ paths:
     post:
       operationId: finishOidcLogin
       summary: Exchange the provider's response for a browser session
-      description: Fails with 403 unless the identity's groups have monitoring:read.
+      description: Fails with 403 if the identity's groups give it no rights.
       tags: [login]
       x-permission: public
       requestBody:

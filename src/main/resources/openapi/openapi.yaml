@@ -2,8 +2,9 @@
 # point to a component of any file. docs/design/api.md explains how to add an operation.
 #
 # Extensions:
-#   x-permission  on an operation: the permission that it requires, or "public". "data:read" and
-#                 "data:write" require a grant or an access policy for the tree {name} or for the block store.
+#   x-permission  on an operation: the permission that it requires, "authenticated" for any valid
+#                 credential, or "public". "data:read" and "data:write" require a grant or a policy
+#                 for the bucket or tree {name}, or a grant for the block store.
 #   x-rate-limit  on an operation: "admin" (the default), "control" or "worker".
 #   x-data        on a response: the schema of "data" in the {success, data, timestamp} envelope.
 # Every operation gets the Error response as its default.

@@ -6,9 +6,11 @@ import io.kintsugi.authorization.AccessControlList.AclPermission;
 import io.kintsugi.authorization.PolicyStatement.Match;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.VersionAttributes;
 import io.kintsugi.core.Pure;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -26,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 public final class BucketAccessRules {
   /// The rules of a bucket without configuration, where only grants allow access.
   public static final BucketAccessRules DEFAULT = of(null, null, null, null);
+
+  /// The name of a file that no policy singles out.
+  private static final String TYPICAL_NAME = "~";
 
   private final BucketAcl bucketAcl;
   private final BucketPolicy policy;
@@ -160,6 +165,41 @@ public final class BucketAccessRules {
         || (!isRestricted(request) && policy.mayAllow(request.user(), request.action()))
         || CallerRules.of(request.principal()).mayAllowUnder(request.withKey(""))
         || decideByAcl(request, null).isAllowed();
+  }
+
+  /// Returns false if no Allow statement can apply to the caller.
+  public boolean hasAllowFor(Principal principal) {
+    return !principal.policiesOrNone().attached().isEmpty()
+        || policy.allowStatements().stream().anyMatch(allow -> allow.names(principal.user()));
+  }
+
+  /// Returns whether the action is allowed for the typical key in the folder that is the request's
+  /// key, or may be for certain keys there. This is a hint for a user interface, not a decision.
+  public boolean mayAllowInFolder(AccessRequest request) {
+    var decision = decide(request.withKey(request.key() + TYPICAL_NAME), null);
+    return decision.isAllowed()
+        || (decision == AccessDecision.DENIED_BY_DEFAULT
+            && allowStatements(request).anyMatch(allow -> allow.mayMatchInFolder(request)));
+  }
+
+  /// Returns the starts of the `s3:prefix` values in the caller's Allow statements, sorted. A
+  /// caller who may not list the whole bucket may be allowed to list these.
+  public List<String> namedPrefixes(AccessRequest request) {
+    var narrowing =
+        CallerRules.of(request.principal()).narrowing().stream()
+            .flatMap(each -> each.allowStatements().stream());
+    return Stream.concat(allowStatements(request), narrowing)
+        .flatMap(allow -> allow.namedPrefixes(request))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private Stream<PolicyStatement> allowStatements(AccessRequest request) {
+    return Stream.concat(
+            CallerRules.of(request.principal()).attached().stream(),
+            isRestricted(request) ? Stream.empty() : Stream.of(policy))
+        .flatMap(each -> each.allowStatements().stream());
   }
 
   /// Returns whether an access policy of the caller allows the request, whatever its grants are.

@@ -40,6 +40,10 @@ public final class BucketPolicy {
     return matchAny(denyStatements, request, tags, aliases);
   }
 
+  List<PolicyStatement> allowStatements() {
+    return allowStatements;
+  }
+
   boolean mayDenyUnder(AccessRequest request) {
     return denyStatements.stream().anyMatch(statement -> statement.mayMatchUnder(request));
   }

@@ -88,6 +88,10 @@ final class PolicyCondition {
     limitsCallers = !negated && !resultIfAbsent && namesFixedCallers(positiveName, values);
   }
 
+  List<WildcardPattern> prefixes() {
+    return prefixes;
+  }
+
   /// A copy source is compared without its optional leading slash.
   private String normalize(String value) {
     return key.equals(ConditionKeys.COPY_SOURCE) && value.startsWith("/")

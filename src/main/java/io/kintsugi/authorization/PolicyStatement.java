@@ -6,6 +6,7 @@ import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One statement of a [BucketPolicy].
@@ -79,9 +80,33 @@ record PolicyStatement(
                     || isMet(condition, request, Map.of(), false));
   }
 
+  /// Like [#mayMatchUnder], without the keys in subfolders.
+  boolean mayMatchInFolder(AccessRequest request) {
+    var folder = request.resource();
+    return mayMatchUnder(request)
+        && (notResource
+            || resources.stream()
+                .filter(r -> r.mayMatchUnder(folder, request.user(), request.evaluation()))
+                .map(r -> r.literalStart(request.user(), request.evaluation()))
+                .anyMatch(start -> start != null && start.indexOf('/', folder.length()) < 0));
+  }
+
+  /// Returns the starts of the `s3:prefix` values, if the statement is about the request.
+  Stream<String> namedPrefixes(AccessRequest request) {
+    return covers(request.user(), request.action()) && coversResource(request)
+        ? conditions.stream()
+            .flatMap(condition -> condition.prefixes().stream())
+            .flatMap(p -> Stream.ofNullable(p.literalStart(request.user(), request.evaluation())))
+        : Stream.empty();
+  }
+
   boolean covers(@Nullable String user, S3Action action) {
+    return names(user) && actions.contains(action);
+  }
+
+  boolean names(@Nullable String user) {
     boolean named = principals.contains(EVERYONE) || (user != null && principals.contains(user));
-    return named != notPrincipal && actions.contains(action);
+    return named != notPrincipal;
   }
 
   private boolean coversResource(AccessRequest request) {

@@ -7,14 +7,17 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.RestAccessRule.Authenticated;
 import io.kintsugi.rest.RestAccessRule.GrantRequired;
 import io.kintsugi.rest.RestAccessRule.Open;
 import io.kintsugi.rest.RestAccessRule.PermissionRequired;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.rest.support.BucketAccessLoader;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.auth.AuditRecorder;
+import io.kintsugi.web.auth.RateLimitClass;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -62,7 +65,8 @@ public final class RestAccessControl {
       Iterable<ApiOperation> operations) {
     this.authenticator = authenticator;
     this.audit = audit;
-    bucketPolicies = new RestBucketPolicyCheck(env, authenticator.proxies());
+    bucketPolicies =
+        new RestBucketPolicyCheck(new BucketAccessLoader(env, authenticator.proxies()));
     operations.forEach(operation -> rules.put(operation.id(), RestAccessRule.of(operation)));
   }
 
@@ -78,28 +82,22 @@ public final class RestAccessControl {
             });
     return switch (rule(operation)) {
       case Open _ -> authenticated.transform(_ -> Future.succeededFuture());
-      case GrantRequired(var level, var blockStore) ->
-          authenticated.compose(principal -> {
-            var name = blockStore ? Principal.BLOCK_STORE : context.pathParam("name");
-            requireNonNull(name);
-            // Whether a policy allows the request depends on its key, which is validated later.
-            if (blockStore || principal.policiesOrNone().attached().isEmpty()) {
-              AccessPolicy.require(principal, level, name);
-            }
-            AccessPolicy.requireConfirmed(principal);
-            return blockStore
-                ? Future.succeededFuture()
-                : bucketPolicies.load(context, principal, name);
-          });
+      case Authenticated _ ->
+          authenticated
+              .compose(principal -> authenticator.countRequest(principal, RateLimitClass.ADMIN))
+              .mapEmpty();
+      case GrantRequired grant ->
+          authenticated.compose(
+              principal -> bucketPolicies.load(context, operation, principal, grant));
       case PermissionRequired _ ->
           authenticated.compose(_ -> authorize(callerOf(context), operation));
     };
   }
 
   /// Throws FORBIDDEN if a policy denies a validated request, or if nothing allows it.
-  void requireNotDenied(RoutingContext context, ApiOperation operation, RestRequest request) {
+  void requireNotDenied(ApiOperation operation, RestRequest request) {
     if (rule(operation) instanceof GrantRequired grant) {
-      bucketPolicies.require(context, operation, request, grant.blockStore());
+      bucketPolicies.require(operation, request, grant.blockStore());
     }
   }
 

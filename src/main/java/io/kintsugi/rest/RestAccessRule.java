@@ -11,6 +11,9 @@ sealed interface RestAccessRule {
   /// Any caller, without a rate limit.
   record Open() implements RestAccessRule {}
 
+  /// Any valid token or session. The handler shows only what concerns its caller.
+  record Authenticated() implements RestAccessRule {}
+
   /// A token with a permission.
   ///
   /// @param audited whether the operation is an administrative change
@@ -27,6 +30,9 @@ sealed interface RestAccessRule {
     var declared = operation.permission();
     if (operation.isPublic()) {
       return new Open();
+    }
+    if (declared.equals("authenticated")) {
+      return new Authenticated();
     }
     if (declared.startsWith("data:")) {
       boolean blockStore = operation.path().startsWith("/api/v1/blocks");

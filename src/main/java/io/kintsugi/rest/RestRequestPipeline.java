@@ -190,7 +190,7 @@ final class RestRequestPipeline {
         : accessControl
             .check(context, operation)
             .map(_ -> {
-              accessControl.requireNotDenied(context, operation, request);
+              accessControl.requireNotDenied(operation, request);
               return null;
             });
   }
@@ -297,7 +297,7 @@ final class RestRequestPipeline {
     RestRequest request;
     try {
       request = new RestRequest(context, operation, route);
-      accessControl.requireNotDenied(context, operation, request);
+      accessControl.requireNotDenied(operation, request);
     } catch (KintsugiException failure) {
       failDispatch(context, route, ErrorResponse.of(failure));
       return;

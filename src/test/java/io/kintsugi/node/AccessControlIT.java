@@ -203,6 +203,10 @@ class AccessControlIT {
       }
       forwardedFor = LOOPBACK;
       var required = openApi.operation(method, template).getString("x-permission");
+      if (required.equals("authenticated")) {
+        assertThat(template).startsWith("/api/v1/session");
+        continue;
+      }
       var token = lacking.computeIfAbsent(required, this::createTokenWithEverythingExcept);
       assertThat(status(method, path, token)).as(operation).isEqualTo(403);
       if (method.equals("GET")) {

@@ -591,6 +591,30 @@ class BucketAuthorizationIT {
     assertRestObeysDeny("/api/v1/buckets/" + bucket, "/objects", "/shards");
   }
 
+  @Test
+  void allowAlsoAppliesToTheRestDataRoutes() {
+    var base = "/api/v1/buckets/" + bucket;
+    var token = createToken("another-bucket");
+    assertThat(rest.call("GET", base + "/objects?prefix=public/", null, token).status())
+        .isEqualTo(403);
+
+    setPolicy(
+        statement("Allow", BOB, "PutObject", "/public/*", "{}"),
+        statement("Allow", BOB, "ListBucket", "", "{'StringEquals':{'s3:prefix':['','public/']}}"));
+
+    assertThat(
+            List.of(
+                rest.call("PUT", base + "/content?key=public/new", "x", token),
+                rest.call("GET", base + "/objects", null, token),
+                rest.call("GET", base + "/objects?prefix=public/", null, token),
+                rest.call("GET", base + "/objects?prefix=secret/", null, token),
+                rest.call("PUT", base + "/content?key=secret/new", "x", token),
+                rest.call("GET", base + "/content?key=public/new", null, token),
+                rest.call("DELETE", base + "/content?key=public/new", null, token)))
+        .extracting(response -> response.status())
+        .containsExactly(200, 200, 200, 403, 403, 403, 403);
+  }
+
   private void assertRestObeysDeny(String base, String listing, String details) {
     setPolicy(
         statement("Deny", BOB, "*", "/secret/*", "{}"),

@@ -166,6 +166,19 @@ class LoginIT {
   }
 
   @Test
+  void userWithoutAPermissionSignsInButSeesNoStatus() {
+    client.admin("POST", "users", JsonObject.of("name", "guest"));
+    client.admin("PUT", "users/guest/password", JsonObject.of("password", PASSWORD));
+
+    var session = Session.of(client.signIn("guest", PASSWORD));
+
+    assertThat(client.statusOf(session)).isEqualTo(200);
+    for (var path : List.of("/api/v1/buckets", "/api/v1/tasks", "/eventbus/info")) {
+      assertThat(client.call(session, "GET", path, null).status()).as(path).isEqualTo(403);
+    }
+  }
+
+  @Test
   void narrowedTokenCannotSetThePasswordOfItsUser() {
     var policy = "{\"Statement\":[{\"Effect\":\"Allow\",\"Action\":\"s3:*\",\"Resource\":\"*\"}]}";
     for (var narrowing :

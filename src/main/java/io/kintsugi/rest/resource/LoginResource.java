@@ -2,7 +2,6 @@ package io.kintsugi.rest.resource;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.ChangePassword;
 import io.kintsugi.contract.access.LoginContract.FinishOidcLogin;
@@ -14,7 +13,6 @@ import io.kintsugi.contract.access.LoginContract.SetPassword;
 import io.kintsugi.contract.access.LoginContract.SignedIn;
 import io.kintsugi.contract.access.LoginContract.StartOidcLogin;
 import io.kintsugi.contract.access.LoginFailure;
-import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -150,15 +148,9 @@ public final class LoginResource {
         env.bus().request(LoginContract.FINISH_OIDC_LOGIN, finish));
   }
 
-  /// Requires the same permission as signing in with a token.
   private Future<RestResponse> open(
       RestRequest request, SessionKey key, String action, Future<SignedIn> login) {
-    var permitted =
-        login.map(signedIn -> {
-          AccessPolicy.require(signedIn.principal(), Permission.MONITORING_READ);
-          return signedIn;
-        });
-    return record(request, action, permitted, Future::succeededFuture)
+    return record(request, action, login, Future::succeededFuture)
         .map(signedIn -> sessions.opened(request, key, signedIn.principal(), signedIn.session()));
   }
 

@@ -31,6 +31,9 @@ public final class RestRequest {
   /// The key under which the routing context holds the authenticated caller.
   public static final String PRINCIPAL_KEY = "principal";
 
+  /// The key under which the routing context of a data route holds its [BucketAccess].
+  public static final String ACCESS_KEY = "access";
+
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
 
@@ -147,6 +150,11 @@ public final class RestRequest {
   /// Returns the caller, which is null only for an anonymous call of a public operation.
   public @Nullable Principal principal() {
     return principal;
+  }
+
+  /// Returns the caller's latest rights in the bucket or tree of a data route.
+  public BucketAccess access() {
+    return requireNonNull(requireNonNull(context).get(ACCESS_KEY));
   }
 
   /// Reads the query parameters, with the defaults of the OpenAPI document applied.

@@ -250,7 +250,8 @@ public final class TokenAuthenticator {
         });
   }
 
-  private Future<?> countRequest(Principal principal, RateLimitClass limitClass) {
+  /// Like [#authorize], for a call that needs no permission.
+  public Future<?> countRequest(Principal principal, RateLimitClass limitClass) {
     if (principal.equals(LOOPBACK_ADMIN)) {
       return Future.succeededFuture();
     }
