@@ -1,6 +1,6 @@
 import { createStore, useEffect, useState } from './lib.js';
 import { notifyChange, onChange } from './events.js';
-import { sessionHeaders } from './session-keys.js';
+import { onKeysChanged, sessionHeaders } from './session-keys.js';
 
 const MIN_RELOAD_MILLIS = 1_000;
 const POLL_MILLIS = 15_000;
@@ -20,6 +20,21 @@ export function signInAgain() {
   sessionExpired.set(true);
   return renewal.promise;
 }
+
+/** Starts a session, or resumes the one that has expired. Another user gets a fresh page. */
+export function onSignedIn(user) {
+  if (renewal && session.get()?.user !== user.user) return location.reload();
+  session.set(user);
+  sessionExpired.set(false);
+  renewal?.resolve();
+  renewal = undefined;
+}
+
+// Follows another tab that signs in or out.
+onKeysChanged(() => {
+  if (session.get()) signInAgain();
+  send('GET', '/api/v1/session').then(onSignedIn, () => {});
+});
 
 export function can(permission) {
   return session.get()?.permissions.includes(permission) ?? false;
@@ -42,22 +57,50 @@ export function toError(status, body) {
   return Object.assign(new Error(message), { status, code: body?.code });
 }
 
-/** Calls the REST API and returns the response without its envelope. */
-export async function request(method, path, body, headers = {}) {
+const NO_RESPONSE = 'The node is not responding.';
+const OUTCOME_UNKNOWN = `${NO_RESPONSE} The change may or may not have been made; check when the node is back.`;
+
+/** Makes one call to the REST API and returns the response without its envelope. */
+export async function send(method, path, body, headers = {}) {
+  const noResponse = (cause) => {
+    throw new Error(method === 'GET' ? NO_RESPONSE : OUTCOME_UNKNOWN, { cause });
+  };
   const response = await fetch(path, {
     method,
     headers: { ...sessionHeaders(), ...(body && { 'Content-Type': 'application/json' }), ...headers },
     body: body && JSON.stringify(body),
     signal: method === 'GET' ? AbortSignal.timeout(TIMEOUT_MILLIS) : null,
-  }).catch((cause) => {
-    throw new Error('The node is not responding.', { cause });
-  });
-  const json = await response.json().catch(() => null);
-  if (response.status === 401) session.set(null);
+  }).catch(noResponse);
+  const json = parseJson(await response.text().catch(noResponse));
   // An unhealthy node reports its components with status 503.
   if (!response.ok && !json?.components) throw toError(response.status, json);
-  if (method !== 'GET') notifyChange();
   return json?.success ? json.data : json;
+}
+
+/** Returns null for an empty body, or the error page of a proxy. */
+function parseJson(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+/** Like `send`, but repeats the call after a new sign-in if the session has ended. */
+export async function request(method, path, body, headers) {
+  for (;;) {
+    await renewal?.promise;
+    const user = session.get();
+    try {
+      const data = await send(method, path, body, headers);
+      if (method !== 'GET') notifyChange();
+      return data;
+    } catch (error) {
+      if (error.status !== 401 || !session.get()) throw error;
+      // The response may be older than the latest sign-in.
+      if (session.get() === user) signInAgain();
+    }
+  }
 }
 
 /**

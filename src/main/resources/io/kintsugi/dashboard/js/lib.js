@@ -1,7 +1,7 @@
 // Re-exports the libraries that index.html loads as globals. Values interpolated into `html`
 // become text nodes or attribute values, never markup.
 export const { render, createContext } = preact;
-export const { useContext, useEffect, useId, useMemo, useRef, useState } = preactHooks;
+export const { useContext, useEffect, useErrorBoundary, useId, useMemo, useRef, useState } = preactHooks;
 export const html = htm.bind((type, props, ...children) => preact.h(type, props, ...children.map(revealControls)));
 
 // Control characters are invisible, and those that change the direction of text can disguise a

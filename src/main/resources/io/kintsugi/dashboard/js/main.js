@@ -1,14 +1,14 @@
-import { html, render, useEffect, useRef, useState } from './lib.js';
-import { can, request, session, useResource } from './api.js';
+import { html, render, useEffect, useErrorBoundary, useRef, useState } from './lib.js';
+import { can, onSignedIn, send, session, sessionExpired, useResource } from './api.js';
 import { connect, connection, notifyChange, recentEvents } from './events.js';
 import { forgetKeys } from './session-keys.js';
-import { ActionButton, Empty, Icon, Overlays, closeDialog } from './components.js';
+import { ActionButton, DialogButton, Empty, Icon, Overlays, closeDialog } from './components.js';
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
 import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
 import { QueryPage } from './pages/query.js';
 import { KeysPage } from './pages/keys.js';
-import { LoginPage, finishProviderLogin } from './pages/login.js';
+import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finishProviderLogin } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
@@ -16,10 +16,11 @@ import { RetentionPage } from './pages/retention.js';
 import { TasksPage } from './pages/tasks.js';
 
 const SESSION_RETRY_MILLIS = 2_000;
+const MONITOR = 'monitoring:read';
 
 const PAGES = [
   { name: '', title: 'Overview', icon: 'shield-check', component: OverviewPage },
-  { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage },
+  { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage, permission: null },
   { name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
   { name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
   { name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
@@ -30,7 +31,9 @@ const PAGES = [
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
 ];
 
-/** Parses `#/page?query`. */
+const canOpen = ({ permission = MONITOR }) => permission === null || can(permission);
+
+/** Parses `#/page?query`. The start page is the first that the user may open. */
 function useRoute() {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
@@ -39,7 +42,7 @@ function useRoute() {
     return () => removeEventListener('hashchange', update);
   }, []);
   const [path, query] = hash.replace(/^#\/?/, '').split('?');
-  return { page: PAGES.find((page) => page.name === path), query: new URLSearchParams(query), hash };
+  return { page: PAGES.find((page) => (path ? page.name === path : canOpen(page))), query: new URLSearchParams(query), hash };
 }
 
 function ThemeButton() {
@@ -60,7 +63,7 @@ function ThemeButton() {
 
 async function signOut() {
   try {
-    await request('DELETE', '/api/v1/session');
+    await send('DELETE', '/api/v1/session');
   } catch (error) {
     alert(`This browser is signed out, but the node could not end the session. ${error.message}`);
   }
@@ -68,54 +71,85 @@ async function signOut() {
   session.set(null);
 }
 
-function Sidebar({ route, user }) {
-  const [open, setOpen] = useState(false);
-  const state = connection.use();
-  const alerts = useResource(OPEN_ALERTS, ['alert']).data?.alerts ?? [];
+function Navigation({ route }) {
+  const alerts = useResource(can(MONITOR) ? OPEN_ALERTS : null, ['alert']).data?.alerts ?? [];
   const unacknowledged = alerts.filter((alert) => !alert.acknowledged).length;
-  useEffect(() => setOpen(false), [route.hash]);
+  const sections = Map.groupBy(PAGES.filter(canOpen), (page) => page.section);
   return html`
-    <aside class="sidebar ${open ? 'open' : ''}">
-      <div class="brand">
-        <a href="#/"><img src="/ui/logo.svg" alt="" width="28" height="28" />Kintsugi</a>
-        <span id="connection" class="connection ${state}" role="status">
-          ${{ live: 'Live', connecting: 'Connecting', disconnected: 'Offline' }[state]}
-        </span>
-        <button class="btn btn-icon d-lg-none" aria-label="Menu" aria-expanded=${open} onClick=${() => setOpen(!open)}>
-          <${Icon} name="list" />
-        </button>
-      </div>
-      <nav aria-label="Main">
-        ${PAGES.filter((page) => !page.permission || can(page.permission)).map((page) => html`
+    <nav aria-label="Main">
+      ${[...sections].map(([section, pages]) => html`
+        ${section && html`<div class="section">${section}</div>`}
+        ${pages.map((page) => html`
           <a href="#/${page.name}" aria-current=${page === route.page ? 'page' : null}>
             <${Icon} name=${page.icon} />${page.title}
             ${page.name === 'alerts' && unacknowledged > 0 && html`<span class="badge">${unacknowledged}</span>`}
-          </a>`)}
-        <a href="/docs"><${Icon} name="braces" />API reference</a>
-      </nav>
-      <div class="account">
-        <div><strong>${user.user}</strong><span>Version ${user.version}</span></div>
-        <${ThemeButton} />
-        ${user.signed_in && html`
-          <${ActionButton} style="btn-icon" action=${signOut}>
-            <${Icon} name="box-arrow-right" /><span class="visually-hidden">Sign out</span>
-          <//>`}
+          </a>`)}`)}
+      <a href="/docs" target="_blank"><${Icon} name="braces" />API reference</a>
+    </nav>`;
+}
+
+function Account({ user }) {
+  return html`
+    <div class="account">
+      <div><strong>${user.user}</strong><span>Version ${user.version}</span></div>
+      <${ThemeButton} />
+      ${canHavePassword(user) && html`
+        <${DialogButton} style="btn-icon" label="Change your password" dialog=${html`<${PasswordDialog} user=${user.user} />`}>
+          <${Icon} name="person-lock" />
+        <//>`}
+      ${user.signed_in && html`
+        <${ActionButton} style="btn-icon" action=${signOut}>
+          <${Icon} name="box-arrow-right" /><span class="visually-hidden">Sign out</span>
+        <//>`}
+    </div>`;
+}
+
+function Sidebar({ route, user }) {
+  const [open, setOpen] = useState(false);
+  const state = connection.use();
+  useEffect(() => setOpen(false), [route.hash]);
+  return html`
+    <aside class="sidebar ${open ? 'open' : ''}">
+      <div class="sidebar-content">
+        <div class="brand">
+          <a href="#/"><img src="/ui/logo.svg" alt="" width="28" height="28" />Kintsugi</a>
+          ${can(MONITOR) && html`
+            <span id="connection" class="connection ${state}" role="status">
+              ${{ live: 'Live', connecting: 'Connecting', disconnected: 'Offline' }[state]}
+            </span>`}
+          <button class="btn btn-icon d-lg-none" aria-label="Menu" aria-expanded=${open} onClick=${() => setOpen(!open)}>
+            <${Icon} name="list" />
+          </button>
+        </div>
+        <${Navigation} route=${route} />
+        <${Account} user=${user} />
       </div>
     </aside>`;
 }
 
-function Shell({ user }) {
+/** Shows the page of the route. A page that throws leaves the navigation working. */
+function Page({ route: { page, query, hash } }) {
+  const [error, reset] = useErrorBoundary((cause) => console.error(cause));
+  useEffect(reset, [hash]);
+  const notice = (icon, title, text) => html`
+    <h1 class="visually-hidden">${title}</h1>
+    <${Empty} icon=${icon} title=${title}>${text} <a href="#/">Go to the start page.</a><//>`;
+  if (!page) return notice('signpost-split', 'Page not found');
+  if (!canOpen(page)) return notice('lock', 'You may not open this page', 'An administrator can give you access.');
+  if (error) return notice('exclamation-octagon', 'This page could not be shown', `${error.message}.`);
+  return html`<${page.component} query=${query} />`;
+}
+
+function Shell({ user, expired }) {
   const route = useRoute();
   const main = useRef();
-  const disconnected = connection.use() === 'disconnected';
-  useEffect(() => {
-    // Reloading marks the data as outdated, or shows the login if the token was revoked.
-    const disconnect = connect(() => notifyChange());
-    return () => {
-      disconnect();
-      closeDialog();
-      recentEvents.set([]);
-    };
+  const listens = can(MONITOR) && !expired;
+  const disconnected = connection.use() === 'disconnected' && listens;
+  // Reloading marks the data as outdated, or shows the login if the token was revoked.
+  useEffect(() => (listens ? connect(() => notifyChange()) : undefined), [listens]);
+  useEffect(() => () => {
+    closeDialog();
+    recentEvents.set([]);
   }, []);
   useEffect(() => {
     document.title = `${route.page?.title ?? 'Not found'} · Kintsugi`;
@@ -123,29 +157,29 @@ function Shell({ user }) {
   }, [route.page]);
   useEffect(closeDialog, [route.hash]);
   return html`
-    <button class="btn btn-primary skip-link visually-hidden-focusable" onClick=${() => main.current.focus()}>Skip to content</button>
-    <${Sidebar} route=${route} user=${user} />
-    <main ref=${main} tabindex="-1">
-      ${disconnected && html`
-        <div class="alert alert-warning" id="disconnected" role="alert">
-          <span class="spinner-border spinner-border-sm me-2"></span>
-          Disconnected from the node. Reconnecting; what you see may be out of date.
-        </div>`}
-      ${route.page
-        ? html`<${route.page.component} query=${route.query} />`
-        : html`<${Empty} icon="signpost-split" title="Page not found"><a href="#/">Go to the overview</a><//>`}
-    </main>`;
+    <div class="frame">
+      <button class="btn btn-primary skip-link visually-hidden-focusable" onClick=${() => main.current.focus()}>Skip to content</button>
+      <${Sidebar} route=${route} user=${user} />
+      <main ref=${main} tabindex="-1">
+        ${disconnected && html`
+          <div class="alert alert-warning" id="disconnected" role="alert">
+            <span class="spinner-border spinner-border-sm me-2"></span>
+            Disconnected from the node. Reconnecting; what you see may be out of date.
+          </div>`}
+        <${Page} route=${route} />
+      </main>
+    </div>`;
 }
 
 function App() {
   const user = session.use();
+  const expired = sessionExpired.use();
   const [error, setError] = useState();
   const [loginError, setLoginError] = useState();
   useEffect(() => {
     const load = () =>
-      request('GET', '/api/v1/session').then(session.set, (cause) => {
-        if (cause.status === 401) return;
-        if (cause.status === 403) session.set(null);
+      send('GET', '/api/v1/session').then(onSignedIn, (cause) => {
+        if (cause.status === 401 || cause.status === 403) session.set(null);
         else setTimeout(load, SESSION_RETRY_MILLIS);
         setError(cause);
       });
@@ -156,7 +190,9 @@ function App() {
   }, [user]);
   if (user === null) return html`<${LoginPage} notice=${loginError?.message ?? (error?.status === 403 && error.message)} />`;
   if (!user) return error && html`<${Empty} icon="plug" title="Waiting for the node">${error.message}<//>`;
-  return html`<${Shell} user=${user} /><${Overlays} />`;
+  return html`
+    ${expired && html`<${SessionExpiredDialog} user=${user.user} />`}
+    <${Shell} user=${user} expired=${expired} /><${Overlays} />`;
 }
 
 render(html`<${App} />`, document.getElementById('app'));

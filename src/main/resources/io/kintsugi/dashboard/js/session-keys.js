@@ -25,5 +25,7 @@ export function withLinkKey(path) {
   return keys ? `${path}${path.includes('?') ? '&' : '?'}link_key=${keys.link_key}` : path;
 }
 
-// Follows another tab that signs in or out.
-addEventListener('storage', ({ key }) => key === ITEM && location.reload());
+/** Calls the listener when another tab has signed in or out. */
+export function onKeysChanged(listener) {
+  addEventListener('storage', ({ key }) => key === ITEM && listener());
+}
