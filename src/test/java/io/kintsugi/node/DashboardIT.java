@@ -387,7 +387,7 @@ class DashboardIT extends DashboardFixture {
         () -> {
           browser.awaitText("#connection", "Live");
           browser.takeConsoleErrors();
-          browser.click("API reference");
+          browser.driver().get(node.httpUrl() + "/docs");
           browser.awaitText("#viewer", "/status/health");
           browser.driver().findElement(By.cssSelector(".opblock-summary-control")).click();
           browser.awaitText(".opblock-body", "Example Value");
@@ -606,8 +606,18 @@ class DashboardIT extends DashboardFixture {
 
   @Test
   @Order(LAST)
-  void revokingTheTokenReturnsToTheLoginPage() {
+  void endedSessionAsksForANewSignInAndKeepsTheOpenForm() {
+    open("buckets");
+    browser.click("Create bucket");
+    browser.type("dialog [name=name]", "typed-before");
     admin("DELETE", "/api/v1/tokens/" + requireNonNull(browserToken.getString("id")), null);
-    browser.awaitText("h1", "Sign in");
+    browser.awaitText(".session-expired", "Your session has ended");
+    assertThat(textOf(".frame")).as("the page behind the login").isEmpty();
+    browser.assertAccessible();
+
+    signInWithToken("KINTSUGI_TOKEN=" + adminToken);
+    browser.click("Create");
+    browser.awaitAbsent("dialog");
+    admin("GET", "/api/v1/buckets/typed-before", null);
   }
 }

@@ -94,7 +94,7 @@ export function SessionExpiredDialog({ user }) {
   const notice = `Your session has ended. Sign in as ${user} to continue where you were.`;
   return html`
     <dialog ref=${element} class="session-expired" aria-label="Sign in" closedby="none" onClose=${show}>
-      <div class="login"><${LoginCard} notice=${notice} expiredUser=${user} /></div>
+      <main class="login"><${LoginCard} notice=${notice} expiredUser=${user} /></main>
     </dialog>`;
 }
 
