@@ -30,7 +30,7 @@ paths:
       - {name: name, in: path, required: true, description: User name, schema: {type: string}}
     patch:
       operationId: changeUser
-      summary: Disable or enable a user, or change the policies and groups
+      summary: Disable or enable a user, or change the permissions, policies and groups
       description: The built-in user admin is refused with 409.
       tags: [access]
       x-permission: admin
@@ -153,6 +153,18 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Key"}}
 
+  /api/v1/s3-endpoint:
+    get:
+      operationId: getS3Endpoint
+      summary: Get the URL, region and certificate that an S3 client needs
+      description: >-
+        The URL is derived from the host and port under which the caller has reached this API.
+        Fails with 404 on a node that does not serve S3.
+      tags: [access]
+      x-permission: authenticated
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Endpoint"}}
+
   /api/v1/audit:
     get:
       operationId: listAuditEntries
@@ -165,6 +177,10 @@ paths:
           description: Only entries of this kind
           schema: {type: string, enum: [changes, failed-logins]}
         - {name: user, in: query, description: Only this user's calls, schema: {type: string}}
+        - name: search
+          in: query
+          description: Text in the action, target, outcome, credential or client, in any case
+          schema: {type: string}
         - name: period
           in: query
           description: How far to look back, such as 24h
@@ -212,6 +228,7 @@ components:
       type: object
       properties:
         disabled: {type: boolean, description: Whether all credentials of the user are refused}
+        permissions: {$ref: "#/components/schemas/Permissions"}
         add_policies: {$ref: "#/components/schemas/Names"}
         remove_policies: {$ref: "#/components/schemas/Names"}
         add_groups: {$ref: "#/components/schemas/Names"}
@@ -226,6 +243,9 @@ components:
         disabled: {type: boolean}
         groups: {$ref: "#/components/schemas/Names"}
         policies: {$ref: "#/components/schemas/Names"}
+        has_password: {type: [boolean, "null"], description: Null if it was not looked up}
+        declared: {type: boolean, description: "Whether this node's configuration declares the user"}
+        declared_policies: {$ref: "#/components/schemas/Names"}
         created_at: {type: string, format: date-time}
       required: [name, permissions, disabled, groups, policies, created_at]
       additionalProperties: false
@@ -299,6 +319,7 @@ components:
         secret_key: {type: string, description: Present only when the key is created}
         policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
         disabled: {type: boolean}
+        declared: {type: boolean, description: "Whether this node's configuration declares the key"}
         user: {type: string}
         description: {type: string}
         grants: {$ref: "#/components/schemas/Grants"}
@@ -313,6 +334,26 @@ components:
       properties:
         keys: {type: array, items: {$ref: "#/components/schemas/S3Key"}}
       required: [keys]
+      additionalProperties: false
+
+    S3Endpoint:
+      type: object
+      properties:
+        url: {type: string}
+        direct: {type: boolean, description: "False behind a proxy or port mapping, where the URL is a guess"}
+        region: {type: string}
+        certificate:
+          type: [object, "null"]
+          description: The certificate of the node; null without TLS
+          properties:
+            names: {type: array, items: {type: string}, description: The host names and addresses that it covers}
+            self_signed: {type: boolean}
+            issuer: {type: string, description: The issuer of the last certificate of its chain}
+            root_pem:
+              type: [string, "null"]
+              description: The public certificate for clients to trust; null if the chain lacks its root
+          required: [names, self_signed, issuer, root_pem]
+      required: [url, direct, region, certificate]
       additionalProperties: false
 
     AuditEntry:

@@ -61,6 +61,7 @@ components:
       type: object
       properties:
         user: {type: string}
+        credential: {type: string, description: "What the caller signed in with, as in the audit log"}
         permissions: {type: array, items: {type: string}}
         grants:
           type: object

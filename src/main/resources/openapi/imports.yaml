@@ -27,6 +27,38 @@ paths:
       responses:
         "201": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
 
+  /api/v1/import-sources/buckets:
+    post:
+      operationId: listSourceBuckets
+      summary: List the buckets of another S3 server, without importing anything
+      tags: [imports]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              description: The fields have the same meaning as in a new import.
+              required: [endpoint, access_key, secret_key]
+              properties:
+                endpoint: {type: string, maxLength: 512}
+                region: {type: string, maxLength: 64}
+                path_style: {type: boolean}
+                ca_certificates: {type: string, maxLength: 65536}
+                access_key: {type: string, minLength: 1, maxLength: 256}
+                secret_key: {type: string, minLength: 1, maxLength: 1024}
+                session_token: {type: string, minLength: 1, maxLength: 8192}
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              buckets: {type: array, items: {type: string}}
+            required: [buckets]
+
   /api/v1/imports/{id}:
     parameters:
       - {name: id, in: path, required: true, description: Import id, schema: {type: string}}
@@ -122,6 +154,9 @@ components:
       properties:
         id: {type: string}
         endpoint: {type: string}
+        region: {type: string}
+        path_style: {type: boolean}
+        ca_certificates: {type: [string, "null"]}
         buckets: {type: array, items: {type: string}, description: Empty for all buckets}
         merge: {type: boolean}
         bytes_per_second: {type: integer}

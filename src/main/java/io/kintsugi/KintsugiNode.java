@@ -356,6 +356,7 @@ public final class KintsugiNode {
     certificate.findValidityProblem(Instant.now()).ifPresent(LOG::error);
     var engine = HttpServerRegistry.TlsEngine.preferred();
     HttpServerRegistry.of(vertx).enableTls(engine, certificate.toKeyCertOptions());
+    HttpServerRegistry.of(vertx).setCertificateChain(certificate.chain());
     presentedCertificate = certificate;
     tlsIdentity.onPresented(certificate);
     reporter.recordCertificate(certificate);
@@ -379,6 +380,7 @@ public final class KintsugiNode {
   /// Blocks until all listeners present the certificate.
   void replaceCertificate(TlsCertificate certificate) {
     HttpServerRegistry.of(vertx).replaceCertificate(certificate.toKeyCertOptions()).await();
+    HttpServerRegistry.of(vertx).setCertificateChain(certificate.chain());
     presentedCertificate = certificate;
     tlsIdentity.onPresented(certificate);
     reporter.recordCertificate(certificate);
@@ -685,8 +687,7 @@ public final class KintsugiNode {
           json.put("startedAt", Instant.now().toString())
               .put("dataDir", config.dataDir().toString())
               .put("databaseCertificate", findDatabaseCertificate());
-      case "rest" ->
-          json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
+      case "rest" -> addRestConfig(json);
       case "grpc" ->
           json.put("hosts", new JsonArray(config.grpcHosts()))
               .put("port", config.effectiveGrpcPort());
@@ -718,6 +719,22 @@ public final class KintsugiNode {
 
   private String spoolDirectory() {
     return config.dataDir().resolve("spool").toString();
+  }
+
+  private void addRestConfig(JsonObject json) {
+    var declaredUsers = new JsonObject();
+    var declaredKeys = new JsonArray();
+    for (var user : config.setup().users()) {
+      declaredUsers.put(user.name(), new JsonArray(user.policies()));
+      user.keys().forEach(key -> declaredKeys.add(key.accessKey()));
+    }
+    json.put("hosts", new JsonArray(config.hosts()))
+        .put("port", config.httpPort())
+        .put("declaredUsers", declaredUsers)
+        .put("declaredKeys", declaredKeys)
+        .put("s3Domain", config.s3Protocol().domain())
+        .put("s3Region", config.s3Protocol().region())
+        .put("s3BehindTlsProxy", config.s3Protocol().behindTlsProxy());
   }
 
   private void addS3Config(JsonObject json) {

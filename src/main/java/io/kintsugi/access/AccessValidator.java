@@ -17,7 +17,9 @@ import java.util.regex.Pattern;
 /// Validates names and grants. Errors do not repeat the input, which could be a misplaced secret.
 @Pure
 final class AccessValidator {
-  private static final Pattern DESCRIPTION = Pattern.compile("[^\\p{Cc}\\p{Cs}]{0,200}");
+  private static final Pattern SHORT_TEXT = Pattern.compile("[^\\p{Cc}\\p{Cs}]{0,200}");
+  private static final String SHORT_TEXT_RULE =
+      "must be at most 200 characters, without control characters";
 
   private static final int MAX_GRANTS = 1_000;
 
@@ -55,13 +57,17 @@ final class AccessValidator {
     }
   }
 
+  static void requireShortText(String field, String text) {
+    if (!SHORT_TEXT.matcher(text).matches()) {
+      throw invalid(field, SHORT_TEXT_RULE);
+    }
+  }
+
   static void requireValid(CreateCredential request, Instant now) {
     var errors = new ValidationErrors();
 
     errors.check(
-        DESCRIPTION.matcher(request.description()).matches(),
-        "description",
-        "must be at most 200 characters, without control characters");
+        SHORT_TEXT.matcher(request.description()).matches(), "description", SHORT_TEXT_RULE);
     checkGrants(errors, request.grants());
     var expires = request.expires();
     errors.check(expires == null || expires.isAfter(now), "expires_in", "must end in the future");

@@ -4,6 +4,7 @@ import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AuditKind;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.kintsugi.sql.FeatureDatabase;
@@ -73,8 +74,11 @@ final class AuditRepository {
     if (limit < 1 || limit > MAX_PAGE_SIZE) {
       throw AccessValidator.invalid("limit", "must be 1 to " + MAX_PAGE_SIZE);
     }
-    if (request.user() != null) {
+    if (request.user() != null && !request.user().matches(Principal.EXTERNAL_NAME_SYNTAX)) {
       AccessValidator.requireUserName("user", request.user());
+    }
+    if (request.search() != null) {
+      AccessValidator.requireShortText("search", request.search());
     }
     var since = request.since() == null ? Instant.EPOCH : request.since();
     return db.query(
@@ -82,13 +86,18 @@ final class AuditRepository {
             SELECT * FROM audit_entry
             WHERE seq < $1 AND time >= $2 AND ($3::text IS NULL OR user_name = $3)
               AND ($5::boolean IS NULL OR (action = 'failedLogin') = $5)
+              AND ($6::text IS NULL
+                   OR strpos(lower(action), lower(replace($6, ' ', ''))) > 0
+                   OR strpos(lower(concat_ws(' ', target, outcome, credential_id, client)),
+                             lower($6)) > 0)
             ORDER BY seq DESC LIMIT $4
             """,
             request.cursor() == null ? Long.MAX_VALUE : request.cursor(),
             since.atOffset(ZoneOffset.UTC),
             request.user(),
             limit + 1L,
-            request.kind() == null ? null : request.kind() == AuditKind.FAILED_LOGINS)
+            request.kind() == null ? null : request.kind() == AuditKind.FAILED_LOGINS,
+            request.search())
         .map(rows -> {
           var page = rows.stream().limit(limit).toList();
           return new AuditPage(

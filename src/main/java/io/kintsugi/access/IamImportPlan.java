@@ -296,8 +296,8 @@ final class IamImportPlan {
     boolean ofUser = archive.users().containsKey(parent);
     require(
         ofUser || parent.equals(rootUser),
-        "Its parent is not a user in the archive. If that is MinIO's root user, name it with"
-            + " --root-user.");
+        "Its parent is not a user in the archive. If that is MinIO's root user, name it as"
+            + " such.");
     var user = ofUser ? imported(userNames, "user", parent) : Principal.ADMIN_USER;
     var policy = narrowingPolicy(source, notes);
     require(

@@ -247,7 +247,7 @@ final class IdentityRepository {
     if (name.equals(Principal.ADMIN_USER)) {
       throw KintsugiException.of(
           FailureCode.CONFLICT,
-          "The built-in user admin cannot be disabled or have groups or policies. Use another user.");
+          "The built-in user admin cannot be disabled or have groups or policies, and its permissions are fixed. Use another user.");
     }
     return tx.requirePolicies(request.policies().add())
         .compose(_ -> tx.requireGroups(request.groups().add()))
@@ -263,7 +263,13 @@ final class IdentityRepository {
                   requireNonNullElse(request.disabled(), current.disabled()),
                   request.groups().applyTo(current.groups()),
                   request.policies().applyTo(current.policies()));
-          return tx.putIdentity(name, changed).map(changed);
+          var permissions = request.permissions();
+          return tx.putIdentity(name, changed)
+              .compose(_ ->
+                  permissions == null
+                      ? Future.succeededFuture()
+                      : tx.setPermissions(name, permissions).mapEmpty())
+              .map(changed);
         });
   }
 

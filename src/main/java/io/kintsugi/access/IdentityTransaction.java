@@ -52,6 +52,13 @@ record IdentityTransaction(SqlConnection connection) {
     return insert("INSERT INTO app_user (name, permissions) VALUES ($1, '{}')", name);
   }
 
+  Future<?> setPermissions(String user, List<Permission> permissions) {
+    return query(
+        "UPDATE app_user SET permissions = $2 WHERE name = $1",
+        user,
+        UserRepository.toLabels(permissions));
+  }
+
   Future<?> putPolicy(String name, String document) {
     return query(
         "INSERT INTO identity_policy VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET document = $2",

@@ -22,7 +22,8 @@ final class UserRepository {
   static final String ANONYMOUS_USER_ID = "anonymous";
 
   private static final String SELECT =
-      "SELECT * FROM app_user LEFT JOIN identity_user USING (name)";
+      "SELECT *, EXISTS (SELECT FROM user_password WHERE user_name = name) AS has_password"
+          + " FROM app_user LEFT JOIN identity_user USING (name)";
 
   private final FeatureDatabase db;
 
@@ -113,7 +114,8 @@ final class UserRepository {
         row.getString("name"),
         readPermissions(row),
         row.getOffsetDateTime("created").toInstant(),
-        IdentityRepository.toIdentity(row));
+        IdentityRepository.toIdentity(row),
+        row.getColumnIndex("has_password") < 0 ? null : row.getBoolean("has_password"));
   }
 
   static String[] toLabels(List<Permission> permissions) {

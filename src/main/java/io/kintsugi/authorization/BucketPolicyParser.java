@@ -89,7 +89,13 @@ public final class BucketPolicyParser {
     try {
       root = JSON.readTree(text);
     } catch (JsonProcessingException e) {
-      throw new IllegalArgumentException("The policy is not valid JSON or repeats a field", e);
+      var at = e.getLocation();
+      throw new IllegalArgumentException(
+          "The policy is not valid JSON or repeats a field"
+              + (at == null
+                  ? ""
+                  : " (line %d, column %d)".formatted(at.getLineNr(), at.getColumnNr())),
+          e);
     }
     requireObject(root, "The policy", "Version", "Id", "Statement");
     var version = root.has("Version") ? root.get("Version").asText() : VERSION_WITHOUT_VARIABLES;
@@ -100,10 +106,17 @@ public final class BucketPolicyParser {
       return BucketPolicy.EMPTY;
     }
     var parser = new BucketPolicyParser(bucket, version.equals(VERSION));
-    return new BucketPolicy(
-        elements(root.path("Statement"), "Statement").stream()
-            .map(parser::parseStatement)
-            .toList());
+    var statements = new ArrayList<PolicyStatement>();
+    var nodes = elements(root.path("Statement"), "Statement");
+    for (var statement : nodes) {
+      try {
+        statements.add(parser.parseStatement(statement));
+      } catch (IllegalArgumentException e) {
+        var place = nodes.size() == 1 ? "" : " (statement " + (statements.size() + 1) + ")";
+        throw new IllegalArgumentException(e.getMessage() + place, e);
+      }
+    }
+    return new BucketPolicy(statements);
   }
 
   private PolicyStatement parseStatement(JsonNode node) {

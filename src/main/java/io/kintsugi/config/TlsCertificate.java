@@ -160,6 +160,11 @@ public final class TlsCertificate {
     return chainPem.strip() + "\n" + toPem("PRIVATE KEY", key.getEncoded());
   }
 
+  /// Returns the server's certificate, followed by those of its issuers that the file holds.
+  public List<X509Certificate> chain() {
+    return parseCertificates(source.certificateFile(), chainPem);
+  }
+
   X509Certificate certificate() {
     return certificate;
   }
@@ -201,8 +206,7 @@ public final class TlsCertificate {
 
   public KeyManager[] toKeyManagers() throws GeneralSecurityException, IOException {
     var password = new char[0];
-    var chain =
-        parseCertificates(source.certificateFile(), chainPem).toArray(X509Certificate[]::new);
+    var chain = chain().toArray(X509Certificate[]::new);
     var store = KeyStore.getInstance("JKS");
     store.load(null, null);
     store.setKeyEntry("key", key, password, chain);

@@ -25,6 +25,15 @@ public final class ImportContract {
               "import.call.start-import.v1", StartImport.class, ImportStatus.class, TIMEOUT_MILLIS)
           .singleton();
 
+  /// Fails with INVALID_REQUEST if the source is unreachable or refuses the credentials.
+  public static final RpcMethod<ListSourceBuckets, SourceBucketList> LIST_SOURCE_BUCKETS =
+      new RpcMethod<>(
+              "import.call.list-source-buckets.v1",
+              ListSourceBuckets.class,
+              SourceBucketList.class,
+              TIMEOUT_MILLIS)
+          .singleton();
+
   public static final RpcMethod<GetImport, ImportStatus> GET_IMPORT =
       new RpcMethod<>("import.call.get-import.v1", GetImport.class, ImportStatus.class).singleton();
   public static final RpcMethod<ListImports, ImportList> LIST_IMPORTS =
@@ -156,6 +165,14 @@ public final class ImportContract {
 
   public record StartImport(
       ImportSource source, SourceCredentials credentials, ImportPace pace, boolean dryRun) {}
+
+  public record ListSourceBuckets(ImportSource source, SourceCredentials credentials) {}
+
+  public record SourceBucketList(List<String> buckets) {
+    public SourceBucketList {
+      buckets = List.copyOf(buckets);
+    }
+  }
 
   public record GetImport(String id) {}
 

@@ -13,6 +13,7 @@ import io.kintsugi.contract.ImportContract.ImportSource;
 import io.kintsugi.contract.ImportContract.ImportState;
 import io.kintsugi.contract.ImportContract.ImportStatus;
 import io.kintsugi.contract.ImportContract.ImportStep;
+import io.kintsugi.contract.ImportContract.SourceBucketList;
 import io.kintsugi.contract.ImportContract.SourceCredentials;
 import io.kintsugi.contract.ImportContract.StartImport;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -56,6 +57,9 @@ final class ImportRequestHandler {
   void register() {
     var bus = term.bus();
     bus.handle(ImportContract.START_IMPORT, this::start);
+    bus.handle(
+        ImportContract.LIST_SOURCE_BUCKETS,
+        request -> checkSource(request.source(), request.credentials()).map(SourceBucketList::new));
     bus.handle(ImportContract.GET_IMPORT, request -> find(request.id()).map(scheduler::statusOf));
     bus.handle(ImportContract.LIST_IMPORTS, _ -> list());
     bus.handle(ImportContract.CHANGE_IMPORT, this::change);
@@ -159,7 +163,7 @@ final class ImportRequestHandler {
                   conflict(
                       "These buckets exist here: "
                           + String.join(", ", existing)
-                          + ". Import only the others, or merge into them (--merge)."));
+                          + ". Import only the others, or choose to merge into them."));
         });
   }
 

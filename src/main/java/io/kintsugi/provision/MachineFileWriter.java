@@ -117,8 +117,10 @@ final class MachineFileWriter {
     var expiry = httpsExpiry(now);
     // The node cannot read HAProxy's certificate. Its own expires with it, so that it warns of
     // both.
+    var own = https.issue(machine.name(), Usage.SERVER, names, Instant.EPOCH, expiry);
+    // With the authority in its chain, the node can tell clients whom to trust.
     writeCertificate(
-        "node/https", https.issue(machine.name(), Usage.SERVER, names, Instant.EPOCH, expiry));
+        "node/https", new Issued(own.certificatePem() + https.certificatePem(), own.keyPem()));
 
     names.addAll(plan.tlsNames());
     var proxy =

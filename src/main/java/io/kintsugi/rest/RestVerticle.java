@@ -36,6 +36,7 @@ import io.kintsugi.rest.resource.OriginRegistryResource;
 import io.kintsugi.rest.resource.OriginResource;
 import io.kintsugi.rest.resource.PolicyResource;
 import io.kintsugi.rest.resource.RetentionResource;
+import io.kintsugi.rest.resource.S3EndpointResource;
 import io.kintsugi.rest.resource.ScanResource;
 import io.kintsugi.rest.resource.SeriesResource;
 import io.kintsugi.rest.resource.SessionResource;
@@ -49,6 +50,7 @@ import io.kintsugi.rest.support.BlockMemoryLimiter;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.HttpListeners;
+import io.kintsugi.web.HttpServerRegistry;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.kintsugi.web.connection.ConnectionLimiter;
@@ -95,7 +97,7 @@ public final class RestVerticle extends VerticleBase {
         .onSuccess(port -> LOG.info("REST API listening: port={} hosts={}", port, hosts));
   }
 
-  static List<RestRoute> routes(RuntimeEnvironment env, String version, StaticPageResource pages) {
+  private List<RestRoute> routes(RuntimeEnvironment env, String version, StaticPageResource pages) {
     var routes = new ArrayList<RestRoute>();
     routes.addAll(new SystemResource(env).routes());
     var health = new HealthResource(env, version);
@@ -126,7 +128,8 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
-    routes.addAll(new AccessResource(env).routes());
+    routes.addAll(new AccessResource(env, config()).routes());
+    routes.addAll(new S3EndpointResource(HttpServerRegistry.of(vertx), config()).routes());
     routes.addAll(new IdentityResource(env).routes());
     routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());

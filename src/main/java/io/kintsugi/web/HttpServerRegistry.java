@@ -9,6 +9,7 @@ import io.vertx.core.net.JdkSSLEngineOptions;
 import io.vertx.core.net.KeyCertOptions;
 import io.vertx.core.net.OpenSSLEngineOptions;
 import io.vertx.core.shareddata.Shareable;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,6 +43,7 @@ public final class HttpServerRegistry implements Shareable {
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final Map<String, Integer> ports = new ConcurrentHashMap<>();
   private volatile @Nullable Tls tls;
+  private volatile List<X509Certificate> certificateChain = List.of();
 
   private HttpServerRegistry() {}
 
@@ -55,6 +57,15 @@ public final class HttpServerRegistry implements Shareable {
   /// Returns the listening port of each gateway.
   public Map<String, Integer> ports() {
     return Map.copyOf(ports);
+  }
+
+  /// Returns the certificates that the servers present, their own first. Empty without TLS.
+  public List<X509Certificate> certificateChain() {
+    return certificateChain;
+  }
+
+  public void setCertificateChain(List<X509Certificate> chain) {
+    certificateChain = List.copyOf(chain);
   }
 
   /// Makes all servers that are created afterwards use TLS.

@@ -614,11 +614,12 @@ class AccessVerticleIT {
       client.request(AccessContract.RECORD_AUDIT_ENTRY, entry);
     }
 
-    var page = listAudit(new ListAuditEntries(null, null, null, null, 2));
+    var page = listAudit(new ListAuditEntries(null, null, null, null, 2, null));
     assertThat(page.entries()).containsExactly(third, second);
-    assertThat(listAudit(new ListAuditEntries(null, null, null, page.nextCursor(), 2)))
+    assertThat(listAudit(new ListAuditEntries(null, null, null, page.nextCursor(), 2, null)))
         .isEqualTo(new AuditPage(List.of(first), null));
-    assertThat(listAudit(new ListAuditEntries(null, "ann", second.time(), null, 10)).entries())
+    assertThat(
+            listAudit(new ListAuditEntries(null, "ann", second.time(), null, 10, null)).entries())
         .containsExactly(third);
   }
 
@@ -643,10 +644,12 @@ class AccessVerticleIT {
         .until(() ->
             query(database, "SELECT count(*) FROM access.audit_entry WHERE id = '1'").equals("0"));
     assertThat(
-            listAudit(new ListAuditEntries(AuditKind.FAILED_LOGINS, null, null, null, 2)).entries())
+            listAudit(new ListAuditEntries(AuditKind.FAILED_LOGINS, null, null, null, 2, null))
+                .entries())
         .extracting(AuditEntry::client)
         .containsExactly("new", "old");
-    assertThat(listAudit(new ListAuditEntries(AuditKind.CHANGES, null, null, null, 2)).entries())
+    assertThat(
+            listAudit(new ListAuditEntries(AuditKind.CHANGES, null, null, null, 2, null)).entries())
         .containsExactly(change);
   }
 

@@ -50,6 +50,7 @@ class AllCommandsTest {
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
               + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
+              + "|/api/v1/s3-endpoint|/api/v1/import-sources/buckets"
               + "|/api/v1/login.*"
               + "|/admin/heal/backlog");
 

@@ -151,6 +151,8 @@ class ClusterInitTest {
       var proxy = certificate(file);
       assertThat(trusts("ca.pem", file)).isTrue();
       assertThat(trusts("ca.pem", "n" + i + "/etc/kintsugi/node/https.pem")).isTrue();
+      assertThat(Files.readString(shared.resolve("n" + i + "/etc/kintsugi/node/https.pem")))
+          .endsWith(Files.readString(shared.resolve("ca.pem")));
       assertThat(proxy.getSubjectAlternativeNames())
           .<Object>map(name -> name.get(1))
           .containsExactly("10.0.0." + i, "s3.example.org", "10.0.0.100");

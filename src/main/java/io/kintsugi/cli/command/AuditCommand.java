@@ -13,7 +13,7 @@ import picocli.CommandLine.Option;
 public final class AuditCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
-    return list(null, null, null, null, null);
+    return list(null, null, null, null, null, null);
   }
 
   @Command(
@@ -24,6 +24,8 @@ public final class AuditCommand extends Subcommand implements Callable<Integer> 
           @Nullable String kind,
       @Option(names = "--user", paramLabel = "NAME", description = "Only this user's calls.")
           @Nullable String user,
+      @Option(names = "--search", paramLabel = "TEXT", description = "Only entries with this text.")
+          @Nullable String search,
       @Option(names = "--period", paramLabel = "DURATION", description = "Such as 24h.")
           @Nullable String period,
       @Option(names = "--limit", paramLabel = "N", description = "Up to 1000; default 100.")
@@ -34,6 +36,7 @@ public final class AuditCommand extends Subcommand implements Callable<Integer> 
         new QueryString()
             .add("kind", kind)
             .add("user", user)
+            .add("search", search)
             .add("period", period)
             .add("limit", limit)
             .add("after", after);

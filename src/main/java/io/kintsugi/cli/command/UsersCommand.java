@@ -44,6 +44,13 @@ public final class UsersCommand extends Subcommand implements Callable<Integer> 
         api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed user " + name);
   }
 
+  @Command(mixinStandardHelpOptions = true, description = "Replaces a user's own permissions.")
+  int set(@Parameters(paramLabel = "NAME") String name, @Mixin PermissionOption permissions) {
+    var body = AdminApiClient.object();
+    body.putArray("permissions");
+    return change(name, permissions.addTo(body));
+  }
+
   @Command(mixinStandardHelpOptions = true, description = "Refuses all tokens and keys of a user.")
   int disable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));

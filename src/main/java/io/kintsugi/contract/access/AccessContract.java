@@ -161,8 +161,13 @@ public final class AccessContract {
   ///
   /// @param permissions with those of the user's groups, the most that the user's tokens can have
   /// @param identity null from a node of the previous release
+  /// @param hasPassword null if it was not looked up
   public record User(
-      String name, List<Permission> permissions, Instant created, @Nullable UserIdentity identity) {
+      String name,
+      List<Permission> permissions,
+      Instant created,
+      @Nullable UserIdentity identity,
+      @Nullable Boolean hasPassword) {
     public User {
       permissions = List.copyOf(permissions);
     }
@@ -351,12 +356,15 @@ public final class AccessContract {
   /// @param kind null for all entries
   /// @param cursor the `nextCursor` of the previous page
   /// @param limit 1 to 1000
+  /// @param search text that the action, target, outcome, credential or client contains, in any
+  ///   case
   public record ListAuditEntries(
       @Nullable AuditKind kind,
       @Nullable String user,
       @Nullable Instant since,
       @Nullable Long cursor,
-      int limit) {}
+      int limit,
+      @Nullable String search) {}
 
   /// A page of the audit log. The cursor is null on the last page.
   public record AuditPage(List<AuditEntry> entries, @Nullable Long nextCursor) {

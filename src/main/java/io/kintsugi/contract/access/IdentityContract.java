@@ -181,7 +181,20 @@ public final class IdentityContract {
 
   /// A null field keeps its value.
   public record ChangeUser(
-      String name, @Nullable Boolean disabled, NameChanges policies, NameChanges groups) {}
+      String name,
+      @Nullable Boolean disabled,
+      NameChanges policies,
+      NameChanges groups,
+      @Nullable List<Permission> permissions) {
+    public ChangeUser {
+      permissions = permissions == null ? null : List.copyOf(permissions);
+    }
+
+    public ChangeUser(
+        String name, @Nullable Boolean disabled, NameChanges policies, NameChanges groups) {
+      this(name, disabled, policies, groups, null);
+    }
+  }
 
   public record SetKeyDisabled(String accessKey, boolean disabled) {}
 

@@ -52,8 +52,15 @@ public final class AccessResource {
 
   private final RuntimeEnvironment env;
 
-  public AccessResource(RuntimeEnvironment env) {
+  /// The policies of the users that this node's configuration declares, by user.
+  private final JsonObject declaredUsers;
+
+  private final JsonArray declaredKeys;
+
+  public AccessResource(RuntimeEnvironment env, JsonObject config) {
     this.env = env;
+    declaredUsers = config.getJsonObject("declaredUsers", new JsonObject());
+    declaredKeys = config.getJsonArray("declaredKeys", new JsonArray());
   }
 
   public List<RestRoute> routes() {
@@ -83,8 +90,7 @@ public final class AccessResource {
   private Future<RestResponse> listUsers() {
     return env.bus()
         .request(AccessContract.LIST_USERS, new ListUsers())
-        .map(list ->
-            RestResponse.data(JsonObject.of("users", array(list.users(), AccessResource::user))));
+        .map(list -> RestResponse.data(JsonObject.of("users", array(list.users(), this::user))));
   }
 
   private Future<RestResponse> createUser(RestRequest request) {
@@ -100,7 +106,8 @@ public final class AccessResource {
                 request.pathParam("name"),
                 body.flag("disabled"),
                 readChanges(body, "policies"),
-                readChanges(body, "groups")));
+                readChanges(body, "groups"),
+                body.has("permissions") ? readPermissions(body) : null));
     return env.bus()
         .request(IdentityContract.CHANGE_USER, change)
         .map(user -> RestResponse.data(user(user)));
@@ -186,7 +193,8 @@ public final class AccessResource {
                   ? null
                   : env.clock().instant().minusMillis(Math.min(period, MAX_DURATION.toMillis())),
               query.longValue("after"),
-              query.requiredInt("limit"));
+              query.requiredInt("limit"),
+              query.text("search"));
         });
     return env.bus()
         .request(AccessContract.LIST_AUDIT_ENTRIES, filter)
@@ -229,13 +237,16 @@ public final class AccessResource {
     return new JsonArray(items.stream().map(toJson).toList());
   }
 
-  private static JsonObject user(User user) {
+  private JsonObject user(User user) {
     return new JsonObject()
         .put("name", user.name())
         .put("permissions", array(user.permissions(), Permission::label))
         .put("disabled", user.identityOrNone().disabled())
         .put("groups", new JsonArray(user.identityOrNone().groups()))
         .put("policies", new JsonArray(user.identityOrNone().policies()))
+        .put("has_password", user.hasPassword())
+        .put("declared", declaredUsers.containsKey(user.name()))
+        .put("declared_policies", declaredUsers.getJsonArray(user.name(), new JsonArray()))
         .put("created_at", ResponseEnvelope.time(user.created()));
   }
 
@@ -249,7 +260,8 @@ public final class AccessResource {
     if (token) {
       json.put("permissions", array(credential.permissions(), Permission::label));
     } else {
-      json.put("disabled", credential.hasBeenDisabled());
+      json.put("disabled", credential.hasBeenDisabled())
+          .put("declared", declaredKeys.contains(credential.id()));
     }
     if (credential.policy() != null) {
       json.put("policy", credential.policy());

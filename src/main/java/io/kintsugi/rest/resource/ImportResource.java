@@ -13,6 +13,7 @@ import io.kintsugi.contract.ImportContract.ImportSource;
 import io.kintsugi.contract.ImportContract.ImportStatus;
 import io.kintsugi.contract.ImportContract.ImportStep;
 import io.kintsugi.contract.ImportContract.ListImports;
+import io.kintsugi.contract.ImportContract.ListSourceBuckets;
 import io.kintsugi.contract.ImportContract.PassReport;
 import io.kintsugi.contract.ImportContract.SourceCredentials;
 import io.kintsugi.contract.ImportContract.StartImport;
@@ -47,6 +48,7 @@ public final class ImportResource {
     return List.of(
         RestRoute.get(IMPORTS, _ -> list()),
         RestRoute.post(IMPORTS, this::start),
+        RestRoute.post("/api/v1/import-sources/buckets", this::listSourceBuckets),
         RestRoute.get(
             IMPORT, request -> call(ImportContract.GET_IMPORT, new GetImport(id(request)))),
         RestRoute.patch(IMPORT, this::change),
@@ -78,15 +80,26 @@ public final class ImportResource {
         .map(status -> new RestResponse.Data(RestResponse.CREATED, toJson(status, true), Map.of()));
   }
 
+  private Future<RestResponse> listSourceBuckets(RestRequest request) {
+    var call = request.body(body -> new ListSourceBuckets(readSource(body), readCredentials(body)));
+    return env.bus()
+        .request(ImportContract.LIST_SOURCE_BUCKETS, call)
+        .map(list -> RestResponse.data(JsonObject.of("buckets", list.buckets())));
+  }
+
+  private static ImportSource readSource(JsonFieldReader body) {
+    return new ImportSource(
+        body.requiredText("endpoint").replaceFirst("/$", ""),
+        requireNonNullElse(body.text("region"), "us-east-1"),
+        requireNonNullElse(body.flag("path_style"), true),
+        body.text("ca_certificates"),
+        requireNonNullElse(body.texts("buckets"), List.of()),
+        requireNonNullElse(body.flag("merge"), false));
+  }
+
   private static StartImport readStart(JsonFieldReader body) {
     return new StartImport(
-        new ImportSource(
-            body.requiredText("endpoint").replaceFirst("/$", ""),
-            requireNonNullElse(body.text("region"), "us-east-1"),
-            requireNonNullElse(body.flag("path_style"), true),
-            body.text("ca_certificates"),
-            requireNonNullElse(body.texts("buckets"), List.of()),
-            requireNonNullElse(body.flag("merge"), false)),
+        readSource(body),
         readCredentials(body),
         new ImportPace(
             requireNonNullElse(body.sizeBytes("bytes_per_second"), 0L),
@@ -135,6 +148,9 @@ public final class ImportResource {
     return new JsonObject()
         .put("id", status.id())
         .put("endpoint", status.source().endpoint())
+        .put("region", status.source().region())
+        .put("path_style", status.source().pathStyle())
+        .put("ca_certificates", status.source().caCertificates())
         .put("buckets", status.source().buckets())
         .put("merge", status.source().merge())
         .put("bytes_per_second", status.pace().bytesPerSecond())

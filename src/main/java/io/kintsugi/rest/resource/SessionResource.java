@@ -91,6 +91,7 @@ public final class SessionResource {
     principal.grants().forEach((bucket, level) -> grants.put(bucket, level.label()));
     return new JsonObject()
         .put("user", principal.user())
+        .put("credential", principal.credentialId())
         .put("permissions", permissions)
         .put("grants", grants)
         .put("signed_in", !TokenAuthenticator.isLoopbackAdministrator(principal))

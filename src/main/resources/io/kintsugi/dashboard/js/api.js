@@ -68,7 +68,7 @@ export async function send(method, path, body, headers = {}) {
   const response = await fetch(path, {
     method,
     headers: { ...sessionHeaders(), ...(body && { 'Content-Type': 'application/json' }), ...headers },
-    body: body && JSON.stringify(body),
+    body: body instanceof Blob ? body : body && JSON.stringify(body),
     signal: method === 'GET' ? AbortSignal.timeout(TIMEOUT_MILLIS) : null,
   }).catch(noResponse);
   const json = parseJson(await response.text().catch(noResponse));

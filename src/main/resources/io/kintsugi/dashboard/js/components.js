@@ -129,7 +129,19 @@ export function ActionButton({ action, done, style = 'btn-sm btn-default', child
 
 const dialog = createStore(null);
 
-export const closeDialog = () => dialog.set(null);
+let closeGuard;
+
+export function closeDialog() {
+  if (closeGuard?.() ?? true) dialog.set(null);
+}
+
+/** Lets the open dialog refuse to close, whatever asks it to, by returning false from `mayClose`. */
+export function useCloseGuard(mayClose) {
+  useEffect(() => {
+    closeGuard = mayClose;
+    return () => (closeGuard = undefined);
+  });
+}
 
 /** A button that shows its `dialog` element. */
 export const DialogButton = ({ dialog: content, style = 'btn-sm btn-default', label, children }) =>
@@ -149,8 +161,13 @@ export function Dialog({ title, wide, children }) {
     element.current.querySelector('input, select, textarea')?.focus();
     return () => setTimeout(() => opener?.focus());
   }, []);
+  // Browsers do not always let a page prevent Escape, so a dialog that refuses to close opens again.
+  function onClose() {
+    closeDialog();
+    if (dialog.get()) element.current?.showModal();
+  }
   return html`
-    <dialog ref=${element} class=${wide ? 'wide' : ''} aria-labelledby=${titleId} onClose=${closeDialog}>
+    <dialog ref=${element} class=${wide ? 'wide' : ''} aria-labelledby=${titleId} onClose=${onClose}>
       <header>
         <h2 id=${titleId}>${title}</h2>
         <button type="button" class="btn-close" aria-label="Close" onClick=${closeDialog}></button>

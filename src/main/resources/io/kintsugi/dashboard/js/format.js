@@ -51,6 +51,12 @@ export function words(identifier) {
   return text.charAt(0).toUpperCase() + text.slice(1).toLowerCase();
 }
 
+/** Joins the first names of a list, and counts the rest. */
+export function someOf(names, limit = 8) {
+  const rest = names.length - limit;
+  return names.slice(0, limit).join(', ') + (rest > 0 ? ` and ${count(rest)} more` : '') || MISSING;
+}
+
 /** Splits a comma-separated form field. */
 export function list(text) {
   return (text ?? '').split(',').map((item) => item.trim()).filter(Boolean);

@@ -4,9 +4,11 @@ import { connect, connection, notifyChange, recentEvents } from './events.js';
 import { forgetKeys } from './session-keys.js';
 import { ActionButton, DialogButton, Empty, Icon, Overlays, closeDialog } from './components.js';
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
+import { AuditPage } from './pages/audit.js';
 import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
 import { QueryPage } from './pages/query.js';
+import { IntegrationsPage } from './pages/integrations.js';
 import { KeysPage } from './pages/keys.js';
 import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finishProviderLogin } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
@@ -14,6 +16,7 @@ import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
 import { RetentionPage } from './pages/retention.js';
 import { TasksPage } from './pages/tasks.js';
+import { UsersPage } from './pages/users.js';
 
 const SESSION_RETRY_MILLIS = 2_000;
 const MONITOR = 'monitoring:read';
@@ -27,6 +30,9 @@ const PAGES = [
   { name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
   { name: 'query', title: 'Query', icon: 'search', component: QueryPage },
   { name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
+  { name: 'users', title: 'Users', icon: 'people', component: UsersPage, permission: 'admin' },
+  { name: 'audit', title: 'Audit log', icon: 'journal-text', component: AuditPage, permission: 'admin' },
+  { name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
   { name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
 ];

@@ -1,98 +1,187 @@
-import { html } from '../lib.js';
-import { request, url, useResource } from '../api.js';
-import { ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, FormDialog, Icon, Loaded, PageHeader, Status, Table, Time, showDialog } from '../components.js';
-import * as format from '../format.js';
+import { html, useState } from '../lib.js';
+import { request, session, url, useResource } from '../api.js';
+import {
+  ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Time, showDialog,
+} from '../components.js';
+import { FilteredTable } from '../filtered-table.js';
+import { GrantList, GrantPicker, toGrants, toRows } from '../access/grants.js';
+import { ADMIN_USER, LockoutWarning, PermissionChoices, permissionLabels } from '../access/permissions.js';
+import { readable } from '../access/policy-templates.js';
+import { NewKeyDialog, NewTokenDialog } from '../access/secret-dialogs.js';
 
-const PERMISSIONS = [
-  ['monitoring:read', 'View status and alerts'],
-  ['monitoring:read,monitoring:write', 'View status, manage alerts'],
-  ['admin', 'Administrator'],
-];
-const GRANTS_HELP = 'bucket=level pairs, separated by commas. The levels are read, write and owner; team-* stands for all buckets with that prefix, and * for all.';
+const LIFETIMES = [['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days'], ['90d', '90 days'], ['365d', '1 year'], ['never', 'Never']];
+const DAY_MILLIS = 86_400_000;
 
-/** Shows a new secret. The API returns it only once. */
-function SecretDialog({ title, items }) {
-  const value = (text) => html`
-    <code class="user-select-all me-2">${text}</code>
-    ${navigator.clipboard && html`<${ActionButton} action=${() => navigator.clipboard.writeText(text)} done="Copied">Copy<//>`}`;
+const idOf = (credential) => credential.access_key ?? credential.id;
+
+function lifetimeOf({ created_at: created, expires_at: expires }) {
+  return expires ? `${Math.max(1, Math.round((Date.parse(expires) - Date.parse(created)) / DAY_MILLIS))}d` : 'never';
+}
+
+/** The fields that keys and tokens share. `previous` is the credential that is being rotated. */
+function CredentialFields({ previous, lifetime, children }) {
+  const [user, setUser] = useState(previous?.user ?? ADMIN_USER);
+  const users = useResource('/api/v1/users', [], 0).data?.users.map(({ name }) => name) ?? [user];
+  const expiry = previous ? lifetimeOf(previous) : lifetime;
+  const lifetimes = LIFETIMES.some(([value]) => value === expiry) ? LIFETIMES : [[expiry, `${parseInt(expiry)} days`], ...LIFETIMES];
   return html`
-    <${Dialog} title=${title}>
-      <div class="outdated">Store the secret now. It cannot be shown again.</div>
-      <${Facts} items=${items.map(([name, text]) => [name, value(text)])} />
+    ${previous && html`
+      <p class="full">
+        This creates a replacement with the same access. <code>${idOf(previous)}</code> is not affected: revoke it once its clients have switched.
+      </p>`}
+    <${Field} name="description" label="Description" value=${previous?.description} placeholder="Nightly backup" maxlength="200" />
+    ${children}
+    <${Field} half key=${users.join()} name="user" label="User" options=${users} value=${user} onChange=${(event) => setUser(event.target.value)}
+      help=${user !== ADMIN_USER && "The user's policies apply too."} />
+    <${Field} half name="expires_in" label="Expires after" options=${lifetimes} value=${expiry} />`;
+}
+
+const NarrowingPolicyField = ({ value }) => html`
+  <${Field} name="policy" type="textarea" rows="5" label="Limit it with a policy" value=${value}
+    help="An access policy in JSON that must also allow each request. It cannot be changed later." />`;
+
+/**
+ * Creates an S3 key, and then shows it with the settings for clients.
+ *
+ * @param bucket a bucket to preselect write access to
+ * @param previous a key whose access is copied
+ */
+export function CreateKeyDialog({ bucket, previous }) {
+  const [rows, setRows] = useState(() => toRows(previous?.grants ?? (bucket ? { [bucket]: 'write' } : {})));
+  async function create(values) {
+    const grants = toGrants(rows);
+    if (values.user === ADMIN_USER && !Object.keys(grants).length) throw new Error('Choose a bucket that the key may use, or * for all.');
+    const credential = await request('POST', '/api/v1/keys', { ...values, grants });
+    showDialog(html`<${NewKeyDialog} credential=${credential} />`);
+  }
+  return html`
+    <${FormDialog} title=${previous ? 'Rotate an S3 key' : 'Create an S3 key'} submitLabel="Create" onSubmit=${create}>
+      <${CredentialFields} previous=${previous} lifetime="never"><${GrantPicker} rows=${rows} onChange=${setRows} /><//>
+      <details class="full more-fields" open=${Boolean(previous?.policy)}>
+        <summary>More options</summary>
+        <div class="fields">
+          <${Field} half name="access_key" label="Access key" placeholder="Generated" help="To keep the key that an application has." />
+          <${Field} half name="secret_key" label="Secret key" placeholder="Generated" minlength="8" spellcheck=${false} />
+          <${NarrowingPolicyField} value=${previous?.policy} />
+        </div>
+      </details>
     <//>`;
 }
 
-function CreateDialog({ title, onSubmit, lifetime, children }) {
-  const users = useResource('/api/v1/users', [], 0).data?.users.map((user) => user.name) ?? ['admin'];
+function CreateTokenDialog({ previous }) {
+  const [rows, setRows] = useState(() => toRows(previous?.grants));
+  async function create(values) {
+    const token = await request('POST', '/api/v1/tokens', { ...values, grants: toGrants(rows) });
+    showDialog(html`<${NewTokenDialog} token=${token} />`);
+  }
   return html`
-    <${Dialog} title=${title}>
-      <${Form} submitLabel="Create" onSubmit=${onSubmit}>
-        <${Field} name="description" label="Description" placeholder="Nightly backup" />
-        ${children}
-        <${Field} half name="user" label="User" options=${users} value="admin" />
-        <${Field} half name="expires_in" label="Expires in" value=${lifetime} help="For example 30d, or never." />
+    <${FormDialog} title=${previous ? 'Rotate an API token' : 'Create an API token'} submitLabel="Create" onSubmit=${create}>
+      <${CredentialFields} previous=${previous} lifetime="90d">
+        <${PermissionChoices} value=${previous?.permissions ?? ['monitoring:read']} />
+        <${GrantPicker} rows=${rows} onChange=${setRows} help="Optional: for objects in the API and the dashboard." />
       <//>
+      <details class="full more-fields" open=${Boolean(previous?.policy)}>
+        <summary>More options</summary>
+        <div class="fields"><${NarrowingPolicyField} value=${previous?.policy} /></div>
+      </details>
     <//>`;
 }
 
-async function createKey(values) {
-  const key = await request('POST', '/api/v1/keys', { ...values, grants: format.pairs(values.grants) });
-  showDialog(html`<${SecretDialog} title="S3 key created" items=${[['Access key', key.access_key], ['Secret key', key.secret_key]]} />`);
-}
-
-async function createToken(values) {
-  const { token } = await request('POST', '/api/v1/tokens', { ...values, permissions: format.list(values.permissions) });
-  showDialog(html`<${SecretDialog} title="API token created" items=${[['Token', token]]} />`);
-}
-
-function Actions({ path, id, grants }) {
-  const save = (values) => request('PUT', `${path}/grants`, { grants: format.pairs(values.grants) });
-  const dialog = html`
-    <${FormDialog} title="Bucket access of ${id}" submitLabel="Save" done="Access changed" onSubmit=${save}>
-      <${Field} name="grants" label="Bucket access" value=${format.pairText(grants)} help=${GRANTS_HELP} />
-    <//>`;
+function GrantsDialog({ credential, save }) {
+  const [rows, setRows] = useState(() => toRows(credential.grants));
   return html`
-    <${DialogButton} dialog=${dialog}>Edit access<//>
-    <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', path)} done="Revoked ${id}">
-      Clients that use it stop working within seconds. This cannot be undone.
+    <${FormDialog} title="Edit ${idOf(credential)}" submitLabel="Save" done="Access changed" onSubmit=${() => save({ grants: toGrants(rows) })}>
+      <${GrantPicker} rows=${rows} onChange=${setRows} help="Clients get the new access within two seconds." />
+      ${credential.policy && html`
+        <${Field} type="textarea" readonly label="Also limited by this policy" value=${readable(credential.policy)} />`}
     <//>`;
 }
 
-/** @param name `keys` or `tokens` */
-function Credentials({ name, heading, idField, empty }) {
+function KeyActions({ credential }) {
+  const id = credential.access_key;
+  const save = (body) => request('PUT', url`/api/v1/keys/${id}/grants`, body);
+  const setDisabled = (disabled) => request('PATCH', url`/api/v1/keys/${id}`, { disabled });
+  return html`
+    ${!credential.declared && html`
+      <${DialogButton} dialog=${html`<${GrantsDialog} credential=${credential} save=${save} />`}>Edit<//>
+      <${DialogButton} dialog=${html`<${CreateKeyDialog} previous=${credential} />`}>Rotate<//>`}
+    ${credential.disabled
+      ? html`<${ActionButton} action=${() => setDisabled(false)} done="Enabled ${id}">Enable<//>`
+      : html`
+        <${ConfirmButton} label="Disable" title="Disable ${id}?" action=${() => setDisabled(true)} done="Disabled ${id}">
+          Clients and links that use this key stop working within two seconds, until you enable it again.
+        <//>`}
+    ${!credential.declared && html`
+      <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', url`/api/v1/keys/${id}`)} done="Revoked ${id}">
+        Clients that use this key stop working within two seconds, and so do the links and temporary keys made with it. This cannot be undone.
+      <//>`}`;
+}
+
+const isCurrentToken = (token) => token.id === session.get()?.credential;
+
+function TokenActions({ credential }) {
+  const { id } = credential;
+  const save = (body) => request('PUT', url`/api/v1/tokens/${id}/grants`, body);
+  const current = isCurrentToken(credential);
+  return html`
+    <${DialogButton} dialog=${html`<${GrantsDialog} credential=${credential} save=${save} />`}>Edit<//>
+    <${DialogButton} dialog=${html`<${CreateTokenDialog} previous=${credential} />`}>Rotate<//>
+    <${ConfirmButton} label="Revoke" title="Revoke ${id}?" confirmName=${current && id} done="Revoked ${id}"
+      action=${() => request('DELETE', url`/api/v1/tokens/${id}`)}>
+      Programs that use this token stop working within two seconds, and browsers that signed in with it are signed out. This cannot be undone.
+      ${current && html`<${LockoutWarning}>You are signed in with this token.<//>`}
+    <//>`;
+}
+
+const Subject = ({ credential }) => html`
+  <code>${idOf(credential)}</code>${' '}
+  ${credential.disabled && html`<${Status} value="disabled" tone="warning" />`}
+  ${credential.id && isCurrentToken(credential) && html`<${Status} tone="info">This session<//>`}
+  <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>`;
+
+function Access({ credential: { permissions = [], grants, policy, user } }) {
+  const own = permissions.length + Object.keys(grants).length > 0;
+  return html`
+    <div>${permissionLabels(permissions).join(', ')}</div>
+    <${GrantList} grants=${grants} />
+    ${!own && (user === ADMIN_USER ? 'None' : "The user's policies")}
+    <${Detail}>${policy && 'Limited by a policy'}<//>`;
+}
+
+function CredentialTable({ heading, actions, ...table }) {
   const columns = [
-    [heading, (row) => html`<code>${row[idField]}</code><${Detail}>${row.description}<//>`],
-    ['User', (row) => row.user],
-    ['Access', (row) => [...(row.permissions ?? []), format.pairText(row.grants)].filter(Boolean).join(', ') || 'None'],
+    [heading, (row) => html`<${Subject} credential=${row} />`, 'subject'],
+    ['User', (row) => row.user, 'text-break'],
+    ['Access', (row) => html`<${Access} credential=${row} />`],
     ['Created', (row) => html`<${Time} value=${row.created_at} />`],
     ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`)],
-    ['', (row) => html`<${Actions} path=${url`/api/v1/${name}/${row[idField]}`} id=${row[idField]} grants=${row.grants} />`, 'row-actions'],
+    ['', (row) => html`<${actions} credential=${row} />`, 'row-actions'],
   ];
-  return html`
-    <${Loaded} resource=${useResource(`/api/v1/${name}`)}>
-      ${(data) => html`<${Table} rows=${data[name]} columns=${columns} rowKey=${(row) => row[idField]} empty=${empty} />`}
-    <//>`;
+  const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.disabled ? 'disabled' : '', row.expired ? 'expired' : ''];
+  return html`<${FilteredTable} columns=${columns} rowKey=${idOf} textOf=${textOf} ...${table} />`;
 }
 
-export function KeysPage() {
-  const keyDialog = html`
-    <${CreateDialog} title="Create an S3 key" lifetime="never" onSubmit=${createKey}>
-      <${Field} name="grants" label="Bucket access" required placeholder="photos=write, logs=read" help=${GRANTS_HELP} />
-    <//>`;
-  const tokenDialog = html`
-    <${CreateDialog} title="Create an API token" lifetime="90d" onSubmit=${createToken}>
-      <${Field} name="permissions" label="Permissions" options=${PERMISSIONS} />
-    <//>`;
+export function KeysPage({ query }) {
+  const filter = query.get('filter') ?? '';
+  const keys = useResource('/api/v1/keys');
+  const tokens = useResource('/api/v1/tokens');
   return html`
     <${PageHeader} title="Access keys" subtitle="Keys are for S3 clients; tokens for the API and this dashboard">
-      <${DialogButton} style="btn-default" dialog=${tokenDialog}>Create token<//>
-      <${DialogButton} style="btn-primary" dialog=${keyDialog}><${Icon} name="plus-lg" /> Create S3 key<//>
+      <${DialogButton} style="btn-default" dialog=${html`<${CreateTokenDialog} />`}>Create token<//>
+      <${DialogButton} style="btn-primary" dialog=${html`<${CreateKeyDialog} />`}><${Icon} name="plus-lg" /> Create S3 key<//>
     <//>
     <${Card} title="S3 keys" id="keys">
-      <${Credentials} name="keys" heading="Access key" idField="access_key"
-        empty=${html`<${Empty} icon="key" title="No S3 keys">A key from the node's configuration is not listed here.<//>`} />
+      <${Loaded} resource=${keys}>
+        ${(data) => html`
+          <${CredentialTable} key=${filter} heading="Access key" noun="keys" rows=${data.keys} actions=${KeyActions} initialFilter=${filter}
+            empty=${html`<${Empty} icon="key" title="No S3 keys">An administrator's key from the node's configuration is not listed here.<//>`} />`}
+      <//>
     <//>
-    <${Card} title="API tokens">
-      <${Credentials} name="tokens" heading="Token" idField="id" empty=${html`<${Empty} icon="key" title="No API tokens" />`} />
+    <${Card} title="API tokens" id="tokens">
+      <${Loaded} resource=${tokens}>
+        ${(data) => html`
+          <${CredentialTable} key=${filter} heading="Token" noun="tokens" rows=${data.tokens} actions=${TokenActions} initialFilter=${filter}
+            empty=${html`<${Empty} icon="key" title="No API tokens">A token from the node's configuration is not listed here.<//>`} />`}
+      <//>
     <//>`;
 }

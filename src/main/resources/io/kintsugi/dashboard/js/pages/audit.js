@@ -1,0 +1,80 @@
+import { html, useState } from '../lib.js';
+import { useResource } from '../api.js';
+import { Card, Detail, Dialog, DialogButton, Empty, Facts, Field, Loaded, PageHeader, Status, Table, Time } from '../components.js';
+import { PageButtons } from '../filtered-table.js';
+import * as format from '../format.js';
+
+const PAGE_SIZE = 50;
+const KINDS = [['', 'Everything'], ['changes', 'Changes and sign-ins'], ['failed-logins', 'Failed sign-ins']];
+const PERIODS = [['', 'Any time'], ['1h', 'Last hour'], ['24h', 'Last 24 hours'], ['7d', 'Last 7 days'], ['30d', 'Last 30 days']];
+
+/** Turns an operation id such as `createS3Key` into `Create S3 key`. */
+const actionLabel = (action) => format.words(action.replace('S3', '-S3-')).trim().replace(/\bs3\b/, 'S3').replace(/\b(iam|oidc)\b/, (word) => word.toUpperCase());
+
+/** A target is a request path, followed by `name=value` fields of the response. */
+function subjectOf(target) {
+  if (!target.startsWith('/')) return target;
+  return target.match(/ (?:name|access_key|id)=(\S+)/)?.[1] ?? target.split(' ')[0].replace(/^\/(api\/v1|admin)\//, '');
+}
+
+function Outcome({ outcome }) {
+  if (!outcome) return html`<${Status} tone="warning">Unknown<//>`;
+  return outcome === 'OK' ? html`<${Status} tone="success">Succeeded<//>` : html`<${Status} tone="danger" value=${outcome} />`;
+}
+
+const EntryDialog = ({ entry }) => html`
+  <${Dialog} title=${actionLabel(entry.action)}>
+    <${Facts} items=${[
+      ['Time', new Date(entry.time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'long' })],
+      ['User', entry.user || null],
+      ['Credential', entry.credential || null],
+      ['Client', `${entry.client}, over ${entry.protocol.toUpperCase()}`],
+      ['Node', entry.node],
+      ['Operation', html`<code>${entry.action}</code>`],
+      ['Target', html`<code>${entry.target}</code>`],
+      ['Outcome', html`<${Outcome} outcome=${entry.outcome} /><${Detail}>${!entry.outcome && 'The call is still running, or its node stopped.'}<//>`],
+    ]} />
+  <//>`;
+
+const COLUMNS = [
+  ['Action', (entry) => html`<span class="name">${actionLabel(entry.action)}</span><${Detail}>${subjectOf(entry.target)}<//>`, 'subject'],
+  ['User', (entry) => entry.user || format.MISSING, 'text-break'],
+  ['Client', (entry) => entry.client, 'text-break'],
+  ['Time', (entry) => html`<${Time} value=${entry.time} />`],
+  ['Outcome', (entry) => html`<${Outcome} outcome=${entry.outcome} />`],
+  ['', (entry) => html`<${DialogButton} dialog=${html`<${EntryDialog} entry=${entry} />`}>Details<//>`, 'row-actions'],
+];
+
+export function AuditPage() {
+  const [filters, setFilters] = useState([]);
+  // The cursors that led to the current page.
+  const [cursors, setCursors] = useState([]);
+  const parameters = new URLSearchParams([...filters, ['limit', PAGE_SIZE], ...cursors.slice(-1).map((cursor) => ['after', cursor])]);
+  const entries = useResource(`/api/v1/audit?${parameters}`);
+  const users = useResource('/api/v1/users', [], 0).data?.users ?? [];
+  function applyFilters(event) {
+    event.preventDefault();
+    setFilters([...new FormData(event.currentTarget)].map(([name, value]) => [name, value.trim()]).filter(([, value]) => value));
+    setCursors([]);
+  }
+  const empty = html`<${Empty} icon="journal-text" title=${filters.length ? 'No entries match the filters' : 'No entries yet'} />`;
+  return html`
+    <${PageHeader} title="Audit log" subtitle="Administrative changes and sign-ins, newest first. Reads and writes of objects are not recorded." />
+    <${Card} id="audit">
+      <form class="list-filters" role="search" onChange=${applyFilters} onSubmit=${applyFilters}>
+        <${Field} name="search" label="Search" placeholder="Action, name or address" maxlength="200" />
+        <${Field} name="user" label="User" list="audit-users" placeholder="Anyone" autocapitalize="none" />
+        <${Field} name="kind" label="Show" options=${KINDS} />
+        <${Field} name="period" label="Period" options=${PERIODS} />
+        <datalist id="audit-users">${users.map(({ name }) => html`<option value=${name} />`)}</datalist>
+        <button class="btn btn-default">Search</button>
+      </form>
+      <${Loaded} resource=${entries}>
+        ${({ entries: rows, next_after: next }) => html`
+          <${Table} rows=${rows} columns=${COLUMNS} empty=${empty} />
+          ${(next != null || cursors.length > 0) && html`
+            <${PageButtons} labels=${['Newer', 'Older']} onPrevious=${cursors.length > 0 && (() => setCursors(cursors.slice(0, -1)))}
+              onNext=${next != null && (() => setCursors([...cursors, next]))}>Page ${cursors.length + 1}<//>`}`}
+      <//>
+    <//>`;
+}

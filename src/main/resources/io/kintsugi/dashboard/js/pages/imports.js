@@ -1,0 +1,179 @@
+import { html } from '../lib.js';
+import { request, url, useResource } from '../api.js';
+import {
+  ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Facts, Loaded, PageHeader, Progress, Stat, Status, Table, Time,
+} from '../components.js';
+import { FilteredTable } from '../filtered-table.js';
+import * as format from '../format.js';
+import { ChangeImportDialog, NewImportDialog, importLink, intervalLabel } from './import-dialogs.js';
+
+const POLL_MILLIS = 2_000;
+
+const ACTIVITIES = { 'dry-run': 'Counting', copy: 'Copying', verify: 'Verifying', finish: 'Finishing' };
+const PASS_NAMES = { 'dry-run': 'Dry run', copy: 'Copy', verify: 'Verification' };
+const ISSUE_NAMES = { 'customer-key': 'Encrypted with SSE-C', 'new-etag': 'New ETag', changed: 'Changed meanwhile', setting: 'Bucket setting' };
+
+const hasEnded = (job) => job.state === 'finished' || job.state === 'cancelled';
+const isDryRun = (job) => job.steps.includes('dry-run') || job.pass?.kind === 'dry-run';
+
+function State({ job }) {
+  if (job.state === 'running') {
+    return job.reason ? html`<${Status} tone="warning">Retrying<//>` : html`<${Status} tone="info">${ACTIVITIES[job.steps[0]]}<//>`;
+  }
+  if (job.state === 'idle') {
+    return job.pass?.errors > 0 ? html`<${Status} tone="warning">Has errors<//>` : html`<${Status} tone="info">Ready to finish<//>`;
+  }
+  if (job.state === 'finished') {
+    const clean = job.pass?.ended_at && job.pass.kind !== 'copy' && !job.pass.errors;
+    return html`<${Status} tone=${clean ? 'success' : 'warning'}>${isDryRun(job) ? 'Dry run done' : 'Finished'}<//>`;
+  }
+  return html`<${Status} value=${job.state} />`;
+}
+
+function PassProgress({ pass }) {
+  if (!pass) return html`<${Detail}>Not started<//>`;
+  return html`
+    <${Progress} label="Buckets done" fraction=${pass.ended_at ? 1 : pass.buckets_done / pass.buckets_total} />
+    <${Detail}>
+      ${PASS_NAMES[pass.kind]}: ${format.count(pass.buckets_done)} of ${format.plural(pass.buckets_total, 'bucket')}
+      ${pass.bucket && !pass.ended_at && `, now at ${pass.bucket}`}
+    <//>`;
+}
+
+/** Returns the tone and text of what the import has achieved, or null while that is open. */
+function conclusionOf(job) {
+  const { state, pass, reason } = job;
+  const errors = format.plural(pass?.errors, 'error');
+  if (state === 'failed') return ['danger', `The import has stopped. ${reason ?? ''} Remove the cause, then resume it.`];
+  if (state === 'cancelled') return ['secondary', 'The import was cancelled. What it has copied remains.'];
+  if (state === 'running') return reason ? ['warning', `The import keeps trying. ${reason}`] : null;
+  if (state === 'paused') return null;
+  const complete = Boolean(pass?.ended_at);
+  if (complete && pass.kind === 'dry-run') {
+    const size = `${format.plural(pass.copied, 'version')} (${format.bytes(pass.copied_bytes)})`;
+    return [pass.errors ? 'warning' : 'success', `Nothing was copied. An import would copy ${size}${pass.errors ? `, with ${errors}` : ''}.`];
+  }
+  const verified = complete && pass.kind === 'verify';
+  if (verified && !pass.errors) {
+    const next = state === 'finished' ? 'Applications can switch to this store.' : 'To cut over, stop its writers and choose Finish.';
+    return ['success', `The verification read every copy back and found no difference from the source. ${next}`];
+  }
+  if (state === 'finished') return ['warning', verified ? `Finished although the verification found ${errors}.` : 'Finished without a verification.'];
+  if (verified) return ['danger', `The verification found ${errors}. Catch up or remove the causes, then try again.`];
+  if (pass?.errors) return ['warning', `The last pass had ${errors}, so some data is not here.`];
+  return ['info', 'The buckets are copied, but not verified. To cut over, stop the applications that write to the source and choose Finish.'];
+}
+
+function ImportActions({ job }) {
+  const { id, state } = job;
+  const control = (action) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action });
+  async function remove() {
+    await request('DELETE', url`/api/v1/imports/${id}`);
+    location.hash = '#/integrations';
+  }
+  const lifecycle = 'Lifecycle rules of the imported buckets then apply, counted from the original times, and may delete old objects.';
+  if (hasEnded(job)) {
+    return html`
+      ${isDryRun(job) && html`<${DialogButton} style="btn-primary" dialog=${html`<${NewImportDialog} previous=${job} />`}>Import for real<//>`}
+      <${ConfirmButton} style="btn-default" label="Delete" title="Delete ${id}?" action=${remove} done="Deleted ${id}">
+        This deletes the report.${!isDryRun(job) && ' The imported buckets stay.'}${state === 'cancelled' && !isDryRun(job) && ` ${lifecycle}`}
+      <//>`;
+  }
+  const stopped = state === 'paused' || state === 'failed';
+  const button = (action, label) => html`<${ActionButton} key=${action} style="btn-default" action=${control(action)}>${label}<//>`;
+  return html`
+    ${stopped ? button('resume', 'Resume') : button('pause', 'Pause')}
+    ${state === 'idle' && [button('sync', 'Catch up'), button('verify', 'Verify')]}
+    <${DialogButton} style="btn-default" dialog=${html`<${ChangeImportDialog} job=${job} />`}>Change<//>
+    <${ConfirmButton} style="btn-default" label="Cancel import" title="Cancel ${id}?" action=${control('cancel')} done="Cancelled ${id}">
+      The import stops for good and forgets the source's keys. What it has copied remains, and may be incomplete.
+    <//>
+    ${!isDryRun(job) && (stopped || (state === 'idle' && job.pass?.errors > 0)) && html`
+      <${ConfirmButton} style="btn-default" label="Finish as it is" title="Finish ${id} as it is?" confirmName=${id} action=${control('force-finish')}>
+        Whatever is missing or different here stays so, and the import cannot be continued. ${lifecycle}
+      <//>`}
+    ${!isDryRun(job) && !stopped && !job.steps.includes('finish') && html`
+      <${ConfirmButton} style="btn-primary" label="Finish" title="Finish ${id}?" action=${control('finish')}>
+        First stop the applications that write to the source. The import catches up once more and compares every copy with the source.
+        If nothing differs, it ends for good and forgets the source's keys. ${lifecycle}
+      <//>`}`;
+}
+
+function PassStats({ pass }) {
+  const dryRun = pass.kind === 'dry-run';
+  return html`
+    <div class="stats">
+      <${Stat} label="Versions examined" value=${format.count(pass.versions)}><${Detail}>${format.bytes(pass.bytes)}<//><//>
+      ${pass.kind !== 'verify' && html`
+        <${Stat} label=${dryRun ? 'To copy' : 'Copied in this pass'} value=${format.count(pass.copied)}>
+          <${Detail}>${format.bytes(pass.copied_bytes)}; ${format.count(pass.updated)} updated, ${format.count(pass.deleted)} deleted<//>
+        <//>`}
+      <${Stat} label="Errors" value=${format.count(pass.errors)}><${Detail}>${format.plural(pass.notes, 'note')}<//><//>
+    </div>`;
+}
+
+const ISSUE_COLUMNS = [
+  ['Object', ({ bucket, key, version_id: version }) => html`
+    <span class="name">${key == null ? bucket : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject'],
+  ['Kind', ({ code, error }) => html`<${Status} tone=${error ? 'danger' : 'secondary'}>${ISSUE_NAMES[code] ?? format.words(code)}<//>`],
+  ['Details', (issue) => issue.message, 'text-break'],
+];
+
+function Issues({ pass: { issues, errors, notes } }) {
+  return html`
+    <${Card} title="Errors and notes" id="issues">
+      ${issues.length < errors + notes && html`<div class="outdated">These are the first ${issues.length}. The node's log has all of them.</div>`}
+      <${FilteredTable} noun="errors and notes" rows=${issues.toSorted((a, b) => b.error - a.error)} columns=${ISSUE_COLUMNS}
+        textOf=${({ bucket, key, code, message }) => [`${bucket}/${key ?? ''}`, code, message]}
+        empty=${html`<${Empty} icon="check2-circle" title="None in this pass" />`} />
+    <//>`;
+}
+
+function ImportReport({ job }) {
+  const [tone, conclusion] = conclusionOf(job) ?? [];
+  const next = job.steps.slice(1).map((step) => ACTIVITIES[step].toLowerCase());
+  return html`
+    ${conclusion && html`<div class="alert alert-${tone}" id="conclusion" role="status">${conclusion}</div>`}
+    <${Card} id="import">
+      <${Facts} items=${[
+        ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],
+        [job.pass ? `Pass ${job.pass.number}` : 'Progress', html`<${PassProgress} pass=${job.pass} />`],
+        ['Buckets', job.buckets.join(', ') || 'All'],
+        ['Bandwidth', job.bytes_per_second ? `At most ${format.bytes(job.bytes_per_second)}/s` : 'No limit'],
+        ...(hasEnded(job) ? [] : [['Catches up', intervalLabel(job.interval)]]),
+        ['Started', html`<${Time} value=${job.created_at} />`],
+      ]} />
+    <//>
+    ${job.pass && html`<${PassStats} pass=${job.pass} /><${Issues} pass=${job.pass} />`}`;
+}
+
+export function ImportDetails({ id }) {
+  const job = useResource(url`/api/v1/imports/${id}`, [], POLL_MILLIS);
+  return html`
+    <a href="#/integrations">← All imports</a>
+    <${PageHeader} title=${id} subtitle=${job.data && `From ${job.data.endpoint}`}>${job.data && html`<${ImportActions} job=${job.data} />`}<//>
+    <${Loaded} resource=${job}>${(data) => html`<${ImportReport} job=${data} />`}<//>`;
+}
+
+const COLUMNS = [
+  ['Import', (job) => html`<a class="name" href=${importLink(job.id)}>${job.id}</a><${Detail}>${job.endpoint}<//>`, 'subject'],
+  ['State', (job) => html`<${State} job=${job} /><${Detail}>${job.reason}<//>`],
+  ['Progress', (job) => html`<${PassProgress} pass=${job.pass} />`, 'meter'],
+  ['Errors', (job) => format.count(job.pass?.errors), 'number'],
+  ['Started', (job) => html`<${Time} value=${job.created_at} />`],
+  ['', (job) => html`<a class="btn btn-sm btn-default" href=${importLink(job.id)}>Manage</a>`, 'row-actions'],
+];
+
+export function ImportList() {
+  const empty = html`
+    <${Empty} icon="box-arrow-in-down" title="No imports">
+      Copy buckets with their versions and settings from MinIO, AWS or another S3 server, while it stays in use.
+      To keep MinIO's keys too, <a href="#/users?tab=import">import its users</a>.
+    <//>`;
+  return html`
+    <${Card} id="imports">
+      <${Loaded} resource=${useResource('/api/v1/imports', [], POLL_MILLIS)}>
+        ${({ imports }) => html`<${Table} rows=${imports.toReversed()} columns=${COLUMNS} rowKey=${(job) => job.id} empty=${empty} />`}
+      <//>
+    <//>`;
+}

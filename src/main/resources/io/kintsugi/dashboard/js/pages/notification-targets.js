@@ -1,0 +1,81 @@
+import { html } from '../lib.js';
+import { request, url, useResource } from '../api.js';
+import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Loaded, Status, Time } from '../components.js';
+import { FilteredTable } from '../filtered-table.js';
+import * as format from '../format.js';
+
+const POLL_MILLIS = 5_000;
+const DEFAULT_BACKLOG = 100_000;
+
+/** Creates a target, or edits the given one. The API never returns its URL or token, and keeps them if they are omitted. */
+export function TargetDialog({ target }) {
+  function save({ remove_token: removeToken, ...values }) {
+    if (!target) return request('POST', '/api/v1/notifications/targets', values);
+    if (removeToken && values.auth_token) throw new Error('Either enter a new token or remove the token.');
+    return request('PATCH', url`/api/v1/notifications/targets/${target.name}`, removeToken ? { ...values, auth_token: '' } : values);
+  }
+  return html`
+    <${FormDialog} title=${target ? `Edit ${target.name}` : 'Add a notification target'} submitLabel=${target ? 'Save' : 'Add'}
+      done="Target saved" onSubmit=${save}>
+      ${!target && html`<${Field} name="name" label="Name" required placeholder="PRIMARY" help="With its name from MinIO, a target keeps its ARN." />`}
+      <${Field} name="url" type="url" label="Webhook URL" required=${!target} placeholder=${target ? 'Unchanged' : 'https://app.example.com/events'}
+        help=${target ? `Now on ${target.endpoint}. Leave it empty to keep it.` : 'Stored encrypted, and not shown again.'} />
+      <${Field} name="auth_token" type="password" autocomplete="new-password" label="Token (optional)" placeholder=${target?.has_auth_token ? 'Unchanged' : ''}
+        help=${target?.has_auth_token ? 'Leave it empty to keep it. A URL on another server needs it again.' : 'Sent in the Authorization header.'} />
+      ${target?.has_auth_token && html`<${Field} name="remove_token" type="checkbox" label="Remove the token" />`}
+      <${Field} name="max_backlog" type="number" min="1" label="Most events to keep waiting" value=${target?.max_backlog ?? DEFAULT_BACKLOG}
+        help="While the receiver is down, further events are dropped." />
+      <${Field} name="enabled" type="checkbox" label="Deliver events" value=${target?.enabled ?? true} help="While this is off, events wait." />
+    <//>`;
+}
+
+async function sendTestEvent(name) {
+  const { delivered, error } = await request('POST', url`/api/v1/notifications/targets/${name}/test`);
+  if (!delivered) throw new Error(`The test event did not reach ${name}. ${error}`);
+}
+
+function TargetActions({ target }) {
+  const { name, buckets, pending } = target;
+  const remove = () => request('DELETE', url`/api/v1/notifications/targets/${name}?force=${buckets > 0}`);
+  return html`
+    <${ActionButton} action=${() => sendTestEvent(name)} done="Delivered a test event to ${name}">Test<//>
+    <${DialogButton} dialog=${html`<${TargetDialog} target=${target} />`}>Edit<//>
+    <${ConfirmButton} label="Delete" title="Delete ${name}?" action=${remove} done="Deleted ${name}" confirmName=${buckets + pending > 0 && name}>
+      ${buckets > 0 ? `The rules of ${format.plural(buckets, 'bucket')} that send events to it are deleted too.` : 'No bucket sends events to it.'}
+      ${pending > 0 && ` This discards ${format.plural(pending, 'undelivered event')}.`} Its URL and token cannot be restored.
+    <//>`;
+}
+
+function State({ target: { enabled, last_error: error, delivered } }) {
+  if (!enabled) return html`<${Status} value="paused" />`;
+  if (error) return html`<${Status} value="failing" /><${Detail}>${error}<//>`;
+  return delivered > 0 ? html`<${Status} tone="success">Delivering<//>` : html`<${Status} tone="secondary">No events yet<//>`;
+}
+
+const countSince = (count, word, time, reason) => html`
+  ${format.count(count)}${count > 0 && time && html`<${Detail}>${word} <${Time} value=${time} />${reason && `: ${reason}`}<//>`}`;
+
+const COLUMNS = [
+  ['Target', ({ name, endpoint, arn }) => html`<span class="name">${name}</span><${Detail}>${endpoint}<//><${Detail}>${arn}<//>`, 'subject'],
+  ['State', (target) => html`<${State} target=${target} />`],
+  ['Buckets', (target) => format.count(target.buckets)],
+  ['Waiting', (target) => countSince(target.pending, 'Oldest', target.pending_since)],
+  ['Delivered', (target) => countSince(target.delivered, 'Last', target.last_delivered_at)],
+  ['Dropped', (target) => countSince(target.dropped, 'Last', target.last_dropped_at, target.last_drop_reason)],
+  ['', (target) => html`<${TargetActions} target=${target} />`, 'row-actions'],
+];
+
+export function NotificationTargets() {
+  const empty = html`
+    <${Empty} icon="broadcast" title="No notification targets">
+      A target is a webhook that learns when objects change. Add one, then choose its events in the settings of a bucket.
+    <//>`;
+  return html`
+    <${Card} id="targets">
+      <${Loaded} resource=${useResource('/api/v1/notifications/targets', [], POLL_MILLIS)}>
+        ${({ targets }) => html`
+          <${FilteredTable} noun="targets" rows=${targets} columns=${COLUMNS} rowKey=${(target) => target.name}
+            textOf=${(target) => [target.name, target.endpoint]} empty=${empty} />`}
+      <//>
+    <//>`;
+}
