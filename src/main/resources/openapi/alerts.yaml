@@ -284,6 +284,10 @@ components:
         labels: {$ref: "#/components/schemas/Labels"}
         value: {type: [number, "null"]}
         no_data: {type: boolean, description: "The series is missing, so the state is frozen"}
+        clear_since:
+          type: [string, "null"]
+          format: date-time
+          description: When the condition ceased to hold; the alert ends if it stays clear
         silenced_by: {type: [string, "null"], description: "A silence id"}
         inhibited_by: {type: [string, "null"], description: "A rule name"}
         acknowledged: {type: boolean}

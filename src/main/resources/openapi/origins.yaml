@@ -294,7 +294,12 @@ components:
               id: {type: string}
               state: {type: string, enum: [down, out, lost, returning]}
               since: {type: string}
-            required: [id, state, since]
+              rebuild_in_seconds:
+                type: [integer, "null"]
+                description: >-
+                  How long until the origin is out and its shards are rebuilt elsewhere. Null unless
+                  it is down, and if rebuild_after is never.
+            required: [id, state, since, rebuild_in_seconds]
             additionalProperties: false
         blocked_by: {type: [string, "null"], enum: [NO_SPARE_DOMAIN, TOO_MANY_OUT, null]}
         segments_waiting: {type: integer}
@@ -641,7 +646,7 @@ components:
     RebalanceRequest:
       type: object
       properties:
-        action: {type: string, enum: [start, cancel]}
+        action: {type: string, enum: [start, pause, resume, cancel]}
       additionalProperties: false
 
     OriginHealth:

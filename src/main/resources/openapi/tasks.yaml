@@ -45,12 +45,16 @@ components:
         reason:
           type: [string, "null"]
           description: Why the task is in its state, or why its last run failed
+        actions:
+          type: array
+          description: What an administrator can do now, through the endpoints of the task's kind
+          items: {type: string, enum: [start, pause, resume, cancel]}
         progress:
           type: [object, "null"]
           properties:
             done: {type: [integer, "null"]}
             remaining: {type: [integer, "null"]}
-            unit: {type: string, enum: [objects, segments, buckets, files, changes, bytes]}
+            unit: {type: string, enum: [objects, segments, buckets, files, changes, bytes, versions]}
             eta_seconds: {type: [integer, "null"]}
           required: [done, remaining, unit, eta_seconds]
           additionalProperties: false
@@ -64,5 +68,5 @@ components:
             consecutive_failures: {type: integer}
           required: [last_run, last_success, last_error, consecutive_failures]
           additionalProperties: false
-      required: [id, kind, subject, node, state, reason, progress, runs]
+      required: [id, kind, subject, node, state, reason, actions, progress, runs]
       additionalProperties: false

@@ -132,6 +132,29 @@ paths:
         "200":
           description: Started or already running
           x-data: {$ref: "#/components/schemas/TreeMaintenanceStatus"}
+    delete:
+      operationId: cancelTreeVerification
+      summary: Cancel the running verification; the next one starts from the beginning
+      tags: [trees]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/TreeMaintenanceStatus"}}
+
+  /api/v1/durability/trees:
+    get:
+      operationId: getTreeDurability
+      summary: Get what is known about the safety of each tree's files
+      tags: [trees]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              trees: {type: array, items: {$ref: "#/components/schemas/TreeDurability"}}
+            required: [trees]
+            additionalProperties: false
 
   /api/v1/trees/{name}/content:
     parameters:
@@ -364,6 +387,39 @@ components:
       required: [name, deleted]
       additionalProperties: false
 
+    TreeDurability:
+      type: object
+      properties:
+        name: {type: string}
+        origins: {type: array, items: {type: string}}
+        unreachable_origins: {type: array, items: {type: string}}
+        corrupt: {type: integer, description: Corrupt replicas}
+        unrecoverable: {type: integer, description: Those of them that no other replica can heal}
+        unreadable: {type: integer, description: Paths that the latest verification had to skip}
+        verifying: {type: boolean}
+        verified_at:
+          type: [string, "null"]
+          format: date-time
+          description: When a verification of the present sources last completed
+        replicas:
+          type: [object, "null"]
+          description: As of the latest finished mirror pass or else verification; null before that
+          properties:
+            files: {type: integer}
+            fewest_copies: {type: [integer, "null"], description: Null without files}
+            missing:
+              type: integer
+              description: >-
+                Files of a writable tree with fewer copies than its replication_factor, or copies
+                that mirroring failed to make
+            conflicts: {type: integer, description: Files whose content differs between sources}
+          required: [files, fewest_copies, missing, conflicts]
+          additionalProperties: false
+      required:
+        [name, origins, unreachable_origins, corrupt, unrecoverable, unreadable, verifying,
+         verified_at, replicas]
+      additionalProperties: false
+
     TreeMaintenanceStatus:
       type: object
       properties:
@@ -371,7 +427,7 @@ components:
         verification:
           type: [object, "null"]
           properties:
-            status: {type: string, enum: [running, completed]}
+            status: {type: string, enum: [running, completed, cancelled]}
             started_at: {type: string, format: date-time}
             completed_at: {type: [string, "null"], format: date-time}
             files: {type: integer}

@@ -10,6 +10,7 @@ import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertRule;
+import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
@@ -35,6 +36,9 @@ final class AlertEvaluator {
   private static final Logger LOG = LoggerFactory.getLogger(AlertEvaluator.class);
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
 
+  /// The interval at which the metrics are sampled; evaluating more often would see nothing new.
+  private static final Duration CRITICAL_INTERVAL = Duration.ofSeconds(10);
+
   private record Transition(List<Alert> before, List<Alert> after) {}
 
   private final LeaseTerm term;
@@ -42,6 +46,7 @@ final class AlertEvaluator {
   private final AlertConfig config;
   private final Runnable onNotificationsQueued;
   private final MetricsObserver metrics;
+  private boolean criticalAlertFiring;
 
   AlertEvaluator(
       LeaseTerm term, AlertStore store, AlertConfig config, Runnable onNotificationsQueued) {
@@ -55,7 +60,7 @@ final class AlertEvaluator {
   void start() {
     new PeriodicJob(term, TaskKind.ALERT_EVALUATION, this::evaluate)
         .firstAfter(config.evaluationInterval())
-        .pausing(config::evaluationInterval)
+        .pausing(this::nextPause)
         .start();
     new PeriodicJob(term, TaskKind.ALERT_PURGE, this::purge)
         .every(PURGE_INTERVAL)
@@ -67,6 +72,19 @@ final class AlertEvaluator {
             request -> store.inTransaction(db -> db.alerts().expire(request)));
   }
 
+  /// Watches a critical alert closely, so that it does not outlast its cause by longer than its
+  /// rule demands.
+  private Duration nextPause() {
+    var usual = config.evaluationInterval();
+    return criticalAlertFiring && usual.compareTo(CRITICAL_INTERVAL) > 0
+        ? CRITICAL_INTERVAL
+        : usual;
+  }
+
+  private static boolean isCriticalAndFiring(Alert alert) {
+    return alert.state() == AlertState.FIRING && alert.severity() == AlertSeverity.CRITICAL;
+  }
+
   private Future<?> evaluate() {
     long startNanos = term.nanos();
     return store
@@ -75,6 +93,8 @@ final class AlertEvaluator {
             rules -> metrics.observe(rules.values().stream().filter(AlertRule::enabled).toList()))
         .compose(observations -> store.exclusively(db -> apply(db, observations)))
         .onSuccess(transition -> {
+          criticalAlertFiring =
+              transition.after().stream().anyMatch(AlertEvaluator::isCriticalAndFiring);
           announce(transition);
           onNotificationsQueued.run();
           LOG.debug(
@@ -154,6 +174,7 @@ final class AlertEvaluator {
             alert.labels());
         term.bus().publish(AlertContract.ALERT_CHANGED, alert);
       } else if (previous.noData() != alert.noData()
+          || (previous.clearSince() == null) != (alert.clearSince() == null)
           || !Objects.equals(previous.silencedBy(), alert.silencedBy())
           || !Objects.equals(previous.inhibitedBy(), alert.inhibitedBy())) {
         term.bus().publish(AlertContract.ALERT_CHANGED, alert);

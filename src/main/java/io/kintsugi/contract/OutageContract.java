@@ -29,7 +29,10 @@ public final class OutageContract {
   /// An ongoing outage.
   ///
   /// @param since when the origin was first found down
-  public record OriginOutage(String originId, OutageState state, Instant since) {}
+  /// @param rebuildAt when the origin will be out if it stays down; null in any other state, and if
+  ///   `rebuild_after` is `never`
+  public record OriginOutage(
+      String originId, OutageState state, Instant since, @Nullable Instant rebuildAt) {}
 
   /// All ongoing outages and the state of their backfill.
   ///

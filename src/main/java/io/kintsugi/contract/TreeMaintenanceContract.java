@@ -29,6 +29,14 @@ public final class TreeMaintenanceContract {
       new RpcMethod<>("federation.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class)
           .singleton();
 
+  /// Ends the running verification, if any. The next one starts from the beginning, on schedule.
+  public static final RpcMethod<CancelVerification, MaintenanceStatus> CANCEL_VERIFICATION =
+      new RpcMethod<>(
+              "federation.call.cancel-verification.v1",
+              CancelVerification.class,
+              MaintenanceStatus.class)
+          .singleton();
+
   public static final RpcMethod<GetMaintenanceStatus, MaintenanceStatus> GET_MAINTENANCE_STATUS =
       new RpcMethod<>(
               "federation.call.get-maintenance-status.v1",
@@ -86,6 +94,8 @@ public final class TreeMaintenanceContract {
 
   public record VerifyTree(String bucket) {}
 
+  public record CancelVerification(String bucket) {}
+
   public record GetMaintenanceStatus(String bucket) {}
 
   /// The current maintenance state of a tree.
@@ -93,11 +103,13 @@ public final class TreeMaintenanceContract {
   /// @param verification the running or most recent verification, or null
   /// @param nextVerification null if none is scheduled
   /// @param mirroring the latest mirror pass since the node started, or null
+  /// @param completedMirroring the latest of those passes that went through the whole tree, or null
   public record MaintenanceStatus(
       @Nullable Verification verification,
       @Nullable Instant nextVerification,
       List<CorruptReplica> corruptReplicas,
-      @Nullable MirrorProgress mirroring) {
+      @Nullable MirrorProgress mirroring,
+      @Nullable MirrorProgress completedMirroring) {
     public MaintenanceStatus {
       corruptReplicas = List.copyOf(corruptReplicas);
     }
@@ -106,10 +118,46 @@ public final class TreeMaintenanceContract {
   /// One verification run, which reads and hashes every file of a tree.
   ///
   /// @param ended null while it is running
+  /// @param census that of the latest complete run over the same sources, which may be this one
   public record Verification(
-      String bucket, Instant started, @Nullable Instant ended, List<SourceProgress> sources) {
+      String bucket,
+      Instant started,
+      @Nullable Instant ended,
+      List<SourceProgress> sources,
+      @Nullable ReplicaCensus census) {
     public Verification {
       sources = List.copyOf(sources);
+    }
+
+    public Verification(
+        String bucket, Instant started, @Nullable Instant ended, List<SourceProgress> sources) {
+      this(bucket, started, ended, sources, null);
+    }
+
+    /// Returns whether the run has ended without having been cancelled.
+    public boolean hasCompleted() {
+      return ended != null && sources.stream().allMatch(SourceProgress::ended);
+    }
+
+    /// Returns whether the run includes every source that the tree has now.
+    public boolean covers(TreeContract.Tree tree) {
+      return sources.size() == tree.sources().size()
+          && tree.sources().stream()
+              .allMatch(source ->
+                  sources.stream()
+                      .anyMatch(progress ->
+                          progress.originId().equals(source.originId())
+                              && progress.path().equals(source.path())));
+    }
+  }
+
+  /// How well the files of a tree were replicated at the end of a verification.
+  ///
+  /// @param filesByCopies the number of files that are on one origin, on two, and so on
+  /// @param conflicts the files whose content differs between sources
+  public record ReplicaCensus(Instant countedAt, List<Long> filesByCopies, long conflicts) {
+    public ReplicaCensus {
+      filesByCopies = List.copyOf(filesByCopies);
     }
   }
 

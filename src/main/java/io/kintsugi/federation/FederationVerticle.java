@@ -158,7 +158,8 @@ public final class FederationVerticle extends VerticleBase {
                       new WriteIntentClient(term),
                       keyQueue);
               var verifier =
-                  new TreeVerifier(term, registry, origins, replicaVerifier, metadataLoader);
+                  new TreeVerifier(
+                      term, registry, origins, replicaVerifier, metadataLoader, locator);
               var healer =
                   new ReplicaHealer(
                       term,

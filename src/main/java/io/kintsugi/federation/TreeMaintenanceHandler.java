@@ -59,6 +59,12 @@ final class TreeMaintenanceHandler {
                           return maintenanceStatus(tree);
                         })));
     bus.handle(
+        TreeMaintenanceContract.CANCEL_VERIFICATION,
+        request ->
+            registry
+                .find(request.bucket())
+                .compose(tree -> verifier.cancel(tree).map(_ -> maintenanceStatus(tree))));
+    bus.handle(
         TreeMaintenanceContract.GET_MAINTENANCE_STATUS,
         request -> registry.find(request.bucket()).map(this::maintenanceStatus));
     bus.handle(TreeMaintenanceContract.STATUS, _ -> Future.succeededFuture(status()));
@@ -69,7 +75,8 @@ final class TreeMaintenanceHandler {
         verifier.progress(tree),
         verifier.nextVerification(tree),
         corruptReplicasOf(tree),
-        synchronizer.progress(tree));
+        synchronizer.progress(tree),
+        synchronizer.completedPass(tree));
   }
 
   private List<CorruptReplica> corruptReplicasOf(Tree tree) {

@@ -281,6 +281,18 @@ class AlertVerticleIT {
   }
 
   @Test
+  void endOfTheConditionIsAnnouncedWhileTheAlertStillFires() {
+    updateRule("{'name':'OriginDown','resolveAfterMillis':3600000}");
+    originUp = 0;
+    await().atMost(TIMEOUT).until(() -> !events.isEmpty());
+
+    originUp = 1;
+
+    await().atMost(TIMEOUT).until(() -> events.getLast().clearSince() != null);
+    assertThat(events.getLast().state()).isEqualTo(AlertState.FIRING);
+  }
+
+  @Test
   void failedServiceIsReportedWhileMetricsAreDownToo() {
     updateRule("{'name':'SystemServiceDown','forMillis':0,'resolveAfterMillis':0}");
     verticles = List.of(new VerticleState("grpc", "", 1, "", false, "failed", "port in use"));

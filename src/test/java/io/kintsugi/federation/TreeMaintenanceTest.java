@@ -68,6 +68,44 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
   }
 
   @Test
+  void verificationCountsCopiesAndConflicts() {
+    var a = addOrigin("a");
+    var b = addOrigin("b");
+    a.put("both", "same");
+    b.put("both", "same");
+    a.put("conflict", "left");
+    b.put("conflict", "rite");
+    b.put("single", "only");
+    createTree(OFF, new Source("a", "", 10), new Source("b", "", 20));
+
+    var census = Objects.requireNonNull(Objects.requireNonNull(verify().verification()).census());
+
+    assertThat(census.filesByCopies()).containsExactly(2L, 1L);
+    assertThat(census.conflicts()).isEqualTo(1);
+  }
+
+  @Test
+  void cancelledVerificationIsNotCompleteAndKeepsTheLastCensus() {
+    var a = addOrigin("a");
+    a.put("k", "text");
+    createTree(OFF, new Source("a", "", 10));
+    var census = Objects.requireNonNull(verify().verification()).census();
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "the disk is gone");
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+
+    request(
+        TreeMaintenanceContract.CANCEL_VERIFICATION,
+        new TreeMaintenanceContract.CancelVerification("b-1"));
+
+    var stored = Objects.requireNonNull(maintenance.verifications.get("b-1"));
+    assertThat(stored.ended()).isNotNull();
+    assertThat(stored.hasCompleted()).isFalse();
+    assertThat(stored.census()).isNotNull().isEqualTo(census);
+    a.failure = null;
+    assertThat(Objects.requireNonNull(verify().verification()).hasCompleted()).isTrue();
+  }
+
+  @Test
   @DisplayName("B2: verification resumes from its checkpoint")
   void verificationResumesFromCheckpoint() {
     var a = addOrigin("a");

@@ -34,6 +34,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
 import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
@@ -257,6 +258,23 @@ class OriginRegistryTest {
     var placement = fixture.request(OriginContract.PLACE_SHARDS, request);
     assertThat(placement.origins()).isEmpty();
     assertThat(placement.fullDomains()).isEqualTo(1);
+  }
+
+  @Test
+  void pausedRebalanceResumesForItsOrigin() throws Exception {
+    fixture.origin("disk-1").origin("disk-2").start();
+    var pause = new Rebalance(null, DrainAction.PAUSE);
+    assertFails(
+        CONFLICT, () -> fixture.request(OriginRegistryContract.REBALANCE, pause), "No rebalance");
+    fixture.request(OriginRegistryContract.REBALANCE, new Rebalance("disk-2", DrainAction.START));
+
+    var paused = fixture.request(OriginRegistryContract.REBALANCE, pause);
+    var resumed =
+        fixture.request(OriginRegistryContract.REBALANCE, new Rebalance(null, DrainAction.RESUME));
+
+    assertThat(paused.state()).isEqualTo(DrainState.PAUSED);
+    assertThat(resumed.state()).isEqualTo(DrainState.RUNNING);
+    assertThat(resumed.originId()).isEqualTo("disk-2");
   }
 
   @Test

@@ -259,6 +259,7 @@ public final class RestBusStubs {
     stub(
         TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", RunState.IDLE, AT, null));
     stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
+    stub(TreeMaintenanceContract.CANCEL_VERIFICATION, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
     stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", RunState.IDLE, AT, null));
     stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", RunState.RUNNING, AT, null));
@@ -334,7 +335,7 @@ public final class RestBusStubs {
 
   private static final OutageReport OUTAGES =
       new OutageReport(
-          List.of(new OriginOutage("disk-2", OutageState.OUT, AT)),
+          List.of(new OriginOutage("disk-2", OutageState.OUT, AT, null)),
           "NO_SPARE_DOMAIN",
           12,
           "NO_SPARE_DOMAIN: 12 segments wait",

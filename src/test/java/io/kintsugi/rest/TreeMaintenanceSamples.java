@@ -45,7 +45,8 @@ final class TreeMaintenanceSamples {
                   "2".repeat(64),
                   ReplicaHealState.UNRECOVERABLE,
                   "No other replica has the expected content")),
-          new MirrorProgress(AT, AT, 9, 2, 1000, 100, 1200, 1, "nas: full"));
+          new MirrorProgress(AT, AT, 9, 2, 1000, 100, 1200, 1, "nas: full"),
+          null);
 
   private TreeMaintenanceSamples() {}
 }

@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
 public final class TasksCommand extends Subcommand implements Callable<Integer> {
   private static final String SWEEP = "/admin/policy/retention/sweep";
   private static final String RESTRIPE = "auto/restripe";
+  private static final String VERIFICATION_PREFIX = "tree-verification/";
   private static final String DRAIN_PREFIX = "drain/";
 
   private static final String ALL_DESCRIPTION = "Also lists the periodic jobs that are idle.";
@@ -112,21 +113,22 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Pauses a scan, drain, import or restripe.")
+      description = "Pauses a scan, drain, rebalance, import or restripe.")
   int pause(@Parameters(paramLabel = "ID") String id) {
     return control(id, "pause");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Resumes a scan, drain, import or restripe.")
+      description = "Resumes a scan, drain, rebalance, import or restripe.")
   int resume(@Parameters(paramLabel = "ID") String id) {
     return control(id, "resume");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Cancels a scan, heal request, drain, import, rebalance or retention sweep.")
+      description =
+          "Cancels a scan, heal request, drain, import, rebalance, tree verification or retention sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {
     return control(id, "cancel");
   }
@@ -148,8 +150,11 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
       data = api().post(ImportCommand.IMPORTS + "/" + AdminApiClient.escape(id) + "/actions", body);
     } else if (id.startsWith(DRAIN_PREFIX)) {
       data = api().post(drainPath(id.substring(DRAIN_PREFIX.length())), body);
-    } else if (cancel && id.equals("rebalance")) {
+    } else if (id.equals("rebalance")) {
       data = api().post("/api/v1/pool/rebalance", body);
+    } else if (cancel && id.startsWith(VERIFICATION_PREFIX)) {
+      var tree = AdminApiClient.escape(id.substring(VERIFICATION_PREFIX.length()));
+      data = api().delete("/api/v1/trees/" + tree + "/verify").path("verification");
     } else if (cancel && id.equals("retention")) {
       data = api().delete(SWEEP);
     } else if (!isListed(id)) {
@@ -162,8 +167,9 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + action
               + " task "
               + id
-              + ". Scans, drains, imports and restripes can be paused. Scans, drains, imports, heal"
-              + " requests, rebalances and retention sweeps can be cancelled.");
+              + ". Scans, drains, rebalances, imports and restripes can be paused. Scans, drains,"
+              + " rebalances, imports, heal requests, tree verifications and retention sweeps can"
+              + " be cancelled.");
     }
     return printMessage(
         data, id + " " + data.path(data.has("status") ? "status" : "state").asText());

@@ -190,7 +190,6 @@ public final class OriginRegistryContract {
   /// Controls a rebalance.
   ///
   /// @param originId the origin to move shards to or from, or null for all origins
-  /// @param action start or cancel
   public record Rebalance(@Nullable String originId, DrainAction action) {}
 
   /// The progress of a rebalance.

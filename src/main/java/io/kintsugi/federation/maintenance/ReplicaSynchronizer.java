@@ -130,6 +130,13 @@ public final class ReplicaSynchronizer {
     return mirror == null || !isMirrored(tree) ? null : mirror.pass.snapshot();
   }
 
+  /// Returns the latest pass over the present definition that was not aborted, or null.
+  public @Nullable MirrorProgress completedPass(Tree tree) {
+    var mirror = mirrors.get(tree.name());
+    var pass = mirror == null ? null : mirror.completed;
+    return pass == null || !pass.tree.equals(tree) ? null : pass.snapshot();
+  }
+
   public boolean isBusy() {
     return mirrors.values().stream().anyMatch(mirror -> mirror.job.isRunning());
   }
@@ -139,6 +146,7 @@ public final class ReplicaSynchronizer {
     final PeriodicJob job;
     Tree tree;
     ReplicaSyncProgress pass;
+    @Nullable ReplicaSyncProgress completed;
 
     TreeMirror(Tree initial) {
       tree = initial;
@@ -152,7 +160,9 @@ public final class ReplicaSynchronizer {
 
     private Future<Void> runPass() {
       pass = new ReplicaSyncProgress(tree, env.clock().instant(), job.monitor()::recordProgress);
-      return syncPages(pass).transform(result -> finish(pass, result.cause()));
+      return syncPages(pass)
+          .onSuccess(_ -> completed = pass)
+          .transform(result -> finish(pass, result.cause()));
     }
   }
 

@@ -4,6 +4,7 @@ import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaCensus;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
@@ -16,6 +17,7 @@ import io.kintsugi.contract.model.TaskSummary;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreeRegistry;
@@ -24,9 +26,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,13 +47,23 @@ public final class TreeVerifier {
   private static final Duration RELOAD_INTERVAL = Duration.ofMinutes(1);
   private static final long LEASE_MILLIS = 60_000;
 
-  private record Run(Tree tree, Instant started, List<SourceVerificationTask> tasks) {
+  /// @param lastCensus that of the previous run, which stands until this one has taken its own
+  private record Run(
+      Tree tree,
+      Instant started,
+      List<SourceVerificationTask> tasks,
+      @Nullable ReplicaCensus lastCensus) {
     Verification progress(@Nullable Instant ended) {
+      return progress(ended, lastCensus);
+    }
+
+    Verification progress(@Nullable Instant ended, @Nullable ReplicaCensus census) {
       return new Verification(
           tree.name(),
           started,
           ended,
-          tasks.stream().map(SourceVerificationTask::progress).toList());
+          tasks.stream().map(SourceVerificationTask::progress).toList(),
+          census);
     }
 
     boolean isEnded() {
@@ -58,7 +72,8 @@ public final class TreeVerifier {
 
     TaskSummary summary() {
       boolean waiting =
-          tasks.stream().allMatch(task -> task.isEnded() || task.isWaitingForOrigin());
+          !isEnded()
+              && tasks.stream().allMatch(task -> task.isEnded() || task.isWaitingForOrigin());
       long files = tasks.stream().mapToLong(task -> task.progress().files()).sum();
       return TaskSummary.of(
               TaskKind.TREE_VERIFICATION,
@@ -78,7 +93,9 @@ public final class TreeVerifier {
   private final FileOriginStateCache origins;
   private final ReplicaVerifier replicaVerifier;
   private final FileMetadataLoader metadataLoader;
+  private final FileLocator locator;
   private final Map<String, Run> runs = new HashMap<>();
+  private final Set<Run> takingCensus = new HashSet<>();
   private Map<String, Verification> latestByTree = new HashMap<>();
   private @Nullable String checkpointError;
   private boolean loaded;
@@ -88,7 +105,9 @@ public final class TreeVerifier {
       TreeRegistry registry,
       FileOriginStateCache origins,
       ReplicaVerifier replicaVerifier,
-      FileMetadataLoader metadataLoader) {
+      FileMetadataLoader metadataLoader,
+      FileLocator locator) {
+    this.locator = locator;
     this.env = env;
     this.registry = registry;
     this.origins = origins;
@@ -195,6 +214,28 @@ public final class TreeVerifier {
         .compose(_ -> startRun(tree, findUnfinished(tree)));
   }
 
+  /// Ends the tree's verification where it is. Succeeds if none is running.
+  public Future<Void> cancel(Tree tree) {
+    var current = progress(tree);
+    if (current == null || current.ended() != null) {
+      return Future.succeededFuture();
+    }
+    var run = runs.remove(tree.name());
+    if (run != null) {
+      run.stop();
+    }
+    var cancelled =
+        new Verification(
+            tree.name(),
+            current.started(),
+            env.clock().instant(),
+            current.sources(),
+            current.census());
+    latestByTree.put(tree.name(), cancelled);
+    LOG.info("Verification cancelled: tree={}", tree.name());
+    return saveProgress(cancelled, 0).mapEmpty();
+  }
+
   /// @param unfinished the run to resume, or null to start from the beginning
   private Future<Void> startRun(Tree tree, @Nullable Verification unfinished) {
     var started = unfinished == null ? env.clock().instant() : unfinished.started();
@@ -211,7 +252,9 @@ public final class TreeVerifier {
               started,
               checkpointFor(source, unfinished)));
     }
-    var run = new Run(tree, started, tasks);
+    var last = lastVerification(tree);
+    var run =
+        new Run(tree, started, tasks, last != null && last.covers(tree) ? last.census() : null);
     runs.put(tree.name(), run);
     return saveProgress(run.progress(null), LEASE_MILLIS)
         .<Void>mapEmpty()
@@ -243,10 +286,33 @@ public final class TreeVerifier {
   }
 
   private void finishIfDone(Run run) {
-    if (!run.isEnded() || !runs.remove(run.tree().name(), run)) {
+    if (!run.isEnded() || !isCurrent(run) || !takingCensus.add(run)) {
       return;
     }
-    var result = run.progress(env.clock().instant());
+    // Every file has its hash by now, so copies that differ can be told from equal ones.
+    new ReplicaCounter(locator, run.tree(), () -> !isCurrent(run))
+        .count(env.clock())
+        .onComplete(census -> {
+          takingCensus.remove(run);
+          if (census.failed()) {
+            LOG.info(
+                "Replicas not counted: tree={} error={}",
+                run.tree().name(),
+                KintsugiException.from(census.cause()).text());
+          }
+          finish(run, census.succeeded() ? census.result() : run.lastCensus());
+        });
+  }
+
+  private boolean isCurrent(Run run) {
+    return run.equals(runs.get(run.tree().name()));
+  }
+
+  private void finish(Run run, @Nullable ReplicaCensus census) {
+    if (!runs.remove(run.tree().name(), run)) {
+      return;
+    }
+    var result = run.progress(env.clock().instant(), census);
     latestByTree.put(run.tree().name(), result);
     saveProgress(result, 0)
         .onFailure(cause ->

@@ -217,7 +217,11 @@ public final class OutageMonitor {
         .forEach((id, state) -> {
           var outage = storedOutages.get(id);
           if (outage != null) {
-            outages.add(new OriginOutage(id, state, outage.since()));
+            var rebuildAt =
+                state == OutageState.DOWN && policy != null
+                    ? OutagePolicy.rebuildTime(policy, outage, observed.get(id))
+                    : null;
+            outages.add(new OriginOutage(id, state, outage.since(), rebuildAt));
           }
         });
     return new OutageReport(

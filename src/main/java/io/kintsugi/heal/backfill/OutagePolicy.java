@@ -141,14 +141,31 @@ final class OutagePolicy {
       return OutageState.DOWN;
     }
     var rebuildAfter = Duration.ofMillis(policy.effectiveRebuildAfterMillis());
-    var requiredDowntime =
-        rebuildAfter.compareTo(MAX_CONTINUOUS_DOWNTIME) < 0
-            ? rebuildAfter
-            : MAX_CONTINUOUS_DOWNTIME;
     boolean out =
         Schedules.isDue(stored.since(), rebuildAfter, now)
-            && Schedules.isDue(availability.since(), requiredDowntime, now);
+            && Schedules.isDue(availability.since(), requiredDowntime(rebuildAfter), now);
     return out ? OutageState.OUT : OutageState.DOWN;
+  }
+
+  /// Returns when an origin that stays down will be out, or null if it never will.
+  ///
+  /// @param availability null if this process has not observed the origin
+  static @Nullable Instant rebuildTime(
+      HealPolicy policy, Outage outage, @Nullable Availability availability) {
+    if (policy.effectiveRebuildAfterMillis() == HealPolicy.NEVER) {
+      return null;
+    }
+    var rebuildAfter = Duration.ofMillis(policy.effectiveRebuildAfterMillis());
+    var due = outage.since().plus(rebuildAfter);
+    var confirmed =
+        availability == null ? due : availability.since().plus(requiredDowntime(rebuildAfter));
+    return confirmed.isAfter(due) ? confirmed : due;
+  }
+
+  private static Duration requiredDowntime(Duration rebuildAfter) {
+    return rebuildAfter.compareTo(MAX_CONTINUOUS_DOWNTIME) < 0
+        ? rebuildAfter
+        : MAX_CONTINUOUS_DOWNTIME;
   }
 
   private static Duration stabilizationTime(HealPolicy policy) {

@@ -496,25 +496,30 @@ public final class RegistryRequestHandler {
     if (request.originId() != null) {
       requireShardOrigin(registry.require(request.originId()));
     }
-    boolean start = request.action() == DrainAction.START;
-    if (!start && request.action() != DrainAction.CANCEL) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "action must be start or cancel, not '" + request.action() + "'",
-          "field",
-          "action");
-    }
     return env.bus()
-        .request(
-            CatalogRegistryContract.SAVE_DRAIN,
-            new SaveDrain(
-                CatalogRegistryContract.REBALANCE,
-                start ? DrainState.RUNNING : null,
-                request.originId()))
+        .request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false))
+        .map(drains -> nextRebalance(request, findDrain(drains, CatalogRegistryContract.REBALANCE)))
+        .compose(next -> env.bus().request(CatalogRegistryContract.SAVE_DRAIN, next))
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
         .map(drains ->
             Objects.requireNonNullElseGet(
                 views.toRebalanceView(drains),
                 () -> new RebalanceView(DrainState.NONE, null, null, 0, 0, new HashMap<>())));
+  }
+
+  /// Pausing and resuming keep the origin that the rebalance was started for.
+  private static SaveDrain nextRebalance(Rebalance request, @Nullable Drain existing) {
+    var id = CatalogRegistryContract.REBALANCE;
+    return switch (request.action()) {
+      case START -> new SaveDrain(id, DrainState.RUNNING, request.originId());
+      case CANCEL -> new SaveDrain(id, null, request.originId());
+      case PAUSE, RESUME -> {
+        if (existing == null || existing.state() == DrainState.DONE) {
+          throw conflict("No rebalance is in progress", "Start one first.");
+        }
+        var state = request.action() == DrainAction.PAUSE ? DrainState.PAUSED : DrainState.RUNNING;
+        yield new SaveDrain(id, state, existing.targetOriginId());
+      }
+    };
   }
 }

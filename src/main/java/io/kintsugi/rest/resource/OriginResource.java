@@ -27,6 +27,7 @@ import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -73,11 +74,17 @@ public final class OriginResource {
   private static JsonObject toJson(OutageReport report) {
     var origins = new JsonArray();
     for (var origin : report.origins()) {
+      var rebuildAt = origin.rebuildAt();
+      var waitSeconds =
+          rebuildAt == null
+              ? null
+              : (Long) Math.max(0, Duration.between(report.at(), rebuildAt).toSeconds());
       origins.add(
           new JsonObject()
               .put("id", origin.originId())
               .put("state", origin.state().label())
-              .put("since", ResponseEnvelope.time(origin.since())));
+              .put("since", ResponseEnvelope.time(origin.since()))
+              .put("rebuild_in_seconds", waitSeconds));
     }
     return new JsonObject()
         .put("origins", origins)

@@ -39,6 +39,7 @@ public final class TaskResource {
         .put("node", task.node())
         .put("state", task.state().label())
         .put("reason", ResponseEnvelope.reasonOrNull(task.reason()))
+        .put("actions", TaskAction.availableFor(task).stream().map(TaskAction::label).toList())
         .put("progress", progress == null ? null : toJson(progress))
         .put("runs", runs == null ? null : toJson(runs));
   }

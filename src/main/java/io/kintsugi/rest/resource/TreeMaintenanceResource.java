@@ -1,6 +1,10 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ListTrees;
+import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
+import io.kintsugi.contract.TreeMaintenanceContract.CancelVerification;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.GetMaintenanceStatus;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
@@ -10,6 +14,9 @@ import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.TreeMaintenanceContract.VerifyTree;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
@@ -26,8 +33,8 @@ import java.util.Objects;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to start verifying a tree and to report verification, healing and mirroring
-/// progress.
+/// REST endpoints to start and cancel the verification of a tree, and to report the state of its
+/// replicas and its maintenance.
 public final class TreeMaintenanceResource {
   private static final String OFF = "off";
 
@@ -42,7 +49,36 @@ public final class TreeMaintenanceResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/trees/{name}/verify", this::get),
-        RestRoute.post("/api/v1/trees/{name}/verify", this::verify));
+        RestRoute.post("/api/v1/trees/{name}/verify", this::verify),
+        RestRoute.delete("/api/v1/trees/{name}/verify", this::cancel),
+        RestRoute.get("/api/v1/durability/trees", _ -> durability()));
+  }
+
+  private Future<RestResponse> cancel(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    return env.bus()
+        .request(TreeMaintenanceContract.CANCEL_VERIFICATION, new CancelVerification(name))
+        .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
+  }
+
+  private Future<RestResponse> durability() {
+    var trees = env.bus().request(TreeContract.LIST_TREES, new ListTrees());
+    var origins =
+        env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+    return Future.all(trees, origins)
+        .compose(_ ->
+            Future.all(
+                trees.result().trees().stream()
+                    .map(tree -> durabilityOf(tree, origins.result().origins()))
+                    .toList()))
+        .map(reports -> RestResponse.data(JsonObject.of("trees", reports.list())));
+  }
+
+  private Future<JsonObject> durabilityOf(Tree tree, List<OriginState> origins) {
+    return env.bus()
+        .request(
+            TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(tree.name()))
+        .map(maintenance -> TreeDurabilityJson.of(tree, maintenance, origins));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -109,8 +145,9 @@ public final class TreeMaintenanceResource {
               .put("unreadable_paths", unreadablePaths(source))
               .mergeIn(counts(List.of(source))));
     }
+    var outcome = verification.hasCompleted() ? "completed" : "cancelled";
     return new JsonObject()
-        .put("status", verification.ended() == null ? "running" : "completed")
+        .put("status", verification.ended() == null ? "running" : outcome)
         .put("started_at", ResponseEnvelope.time(verification.started()))
         .put("completed_at", ResponseEnvelope.timeOrNull(verification.ended()))
         .mergeIn(counts(verification.sources()))

@@ -27,6 +27,7 @@ public final class AlertJson {
         .put("labels", labels(alert.labels()))
         .put("value", alert.value())
         .put("no_data", alert.noData())
+        .put("clear_since", time(alert.clearSince()))
         .put("silenced_by", alert.silencedBy())
         .put("inhibited_by", alert.inhibitedBy())
         .put("acknowledged", alert.acknowledgedAt() != null)

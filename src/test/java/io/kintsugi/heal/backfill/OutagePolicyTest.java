@@ -55,6 +55,26 @@ class OutagePolicyTest {
   }
 
   @Test
+  void announcedRebuildTimeIsWhenTheOriginBecomesOut() {
+    stateAfter(Duration.ofMinutes(29), false);
+    assertThat(rebuildTime()).isEqualTo(START.plus(Duration.ofMinutes(30)));
+
+    // A short return postpones it, because the last minute of downtime must be continuous.
+    stateAfter(Duration.ofSeconds(30), true);
+    assertThat(stateAfter(Duration.ofSeconds(58), false)).isEqualTo(OutageState.DOWN);
+    assertThat(rebuildTime()).isEqualTo(now.plus(CHECK_INTERVAL));
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(OutageState.OUT);
+
+    policy = policy(HealPolicy.NEVER);
+    assertThat(rebuildTime()).isNull();
+  }
+
+  private @Nullable Instant rebuildTime() {
+    return OutagePolicy.rebuildTime(
+        policy, Objects.requireNonNull(storedOutages.get("disk")), observed.get("disk"));
+  }
+
+  @Test
   void originIsOutAfterThirtyMinutesByDefault() {
     assertThat(stateAfter(Duration.ofMinutes(5), true)).isNull();
     assertThat(stateAfter(Duration.ofMinutes(29), false)).isEqualTo(OutageState.DOWN);

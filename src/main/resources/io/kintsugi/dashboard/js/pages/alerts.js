@@ -1,42 +1,42 @@
 import { html } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
+import { ALERT_ADVICE, Advice } from '../advice.js';
 import { ActionButton, Card, Detail, DialogButton, Empty, Icon, Loaded, PageHeader, Status, Tabs, Time, toneOf } from '../components.js';
+import { Remedy } from '../remedies.js';
 import * as format from '../format.js';
 import { RuleDialog, Rules } from './alert-rules.js';
 import { ChannelDialog, Channels } from './channels.js';
 import { SilenceDialog, Silences } from './silences.js';
 
-const API = '/api/v1/monitoring';
 const SEVERITIES = ['critical', 'warning', 'info'];
 
-export const OPEN_ALERTS = `${API}/alerts?state=firing`;
+export const OPEN_ALERTS = '/api/v1/monitoring/alerts?state=firing';
 
 const canWrite = () => can('monitoring:write');
 
-/** Sets the commands that an alert quotes in backticks as code. */
-const withCode = (text) => text.split('`').map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
-
 function AlertActions({ alert, brief }) {
-  const post = (action) => () => request('POST', API + url`/alerts/${alert.id}/${action}`);
+  const acknowledge = () => request('POST', url`/api/v1/monitoring/alerts/${alert.id}/acknowledge`);
+  const resolve = () => request('POST', url`/api/v1/monitoring/alerts/${alert.id}/resolve`);
   return html`
-    <div class="actions">
-      ${!alert.acknowledged && html`<${ActionButton} action=${post('acknowledge')}>Acknowledge<//>`}
-      ${!brief && alert.rule && !alert.silenced_by && html`
-        <${DialogButton} dialog=${html`<${SilenceDialog} matchers=${{ alertname: alert.rule, ...alert.labels }} />`}>Silence<//>`}
-      ${!brief && html`<${ActionButton} action=${post('resolve')} done="Alert resolved">Resolve<//>`}
-    </div>`;
+    ${!alert.acknowledged && !alert.clear_since && html`<${ActionButton} action=${acknowledge}>Acknowledge<//>`}
+    ${!brief && alert.rule && !alert.silenced_by && html`
+      <${DialogButton} dialog=${html`<${SilenceDialog} matchers=${{ alertname: alert.rule, ...alert.labels }} />`}>Silence<//>`}
+    ${(!brief || alert.clear_since) && html`<${ActionButton} action=${resolve} done="Alert resolved">Resolve<//>`}`;
 }
 
 function AlertItem({ alert, brief }) {
   const open = alert.state !== 'resolved';
+  const firing = open && !alert.clear_since;
+  const [advice, ...remedies] = firing ? (ALERT_ADVICE.get(alert.rule) ?? [alert.action]) : [];
   return html`
-    <li class="tone-${open ? toneOf(alert.severity) : 'secondary'}">
+    <li class="tone-${firing ? toneOf(alert.severity) : 'secondary'}">
       <div>
         <strong>${alert.title}</strong>
-        ${!brief && alert.message && html`<span>${alert.message}</span>`}
-        ${open && alert.action && html`<${Detail}>${withCode(alert.action)}<//>`}
+        ${!brief && alert.message && html`<${Advice} text=${alert.message} />`}
+        ${advice && html`<${Detail}><${Advice} text=${advice} /><//>`}
+        ${open && !firing && html`<${Detail}>This is no longer the case. The alert closes by itself unless the problem returns.<//>`}
         <div class="actions detail mt-1">
-          <${Status} value=${alert.severity} />
+          ${open && !firing ? html`<${Status} tone="success">Recovered<//>` : html`<${Status} value=${alert.severity} />`}
           ${alert.acknowledged && html`<${Status}>Acknowledged by ${alert.acknowledged_by}<//>`}
           ${alert.silenced_by && html`<${Status} value="silenced" />`}
           ${alert.inhibited_by && html`<${Status}>Caused by ${alert.inhibited_by}<//>`}
@@ -44,14 +44,17 @@ function AlertItem({ alert, brief }) {
           <span>${open ? 'Started' : 'Resolved'} <${Time} value=${open ? alert.created_at : alert.resolved_at} /></span>
         </div>
       </div>
-      ${open && canWrite() && html`<${AlertActions} alert=${alert} brief=${brief} />`}
+      <div class="actions">
+        ${remedies.map((name) => html`<${Remedy} name=${name} subject=${alert.labels} />`)}
+        ${open && canWrite() && html`<${AlertActions} alert=${alert} brief=${brief} />`}
+      </div>
     </li>`;
 }
 
 /** Lists the most severe alerts first. With `max`, shows only that many, in brief. */
 export function AlertList({ alerts, max, history }) {
   if (!alerts.length) return html`<${Empty} icon="check2-circle" title=${history ? 'No resolved alerts' : 'No active alerts'} />`;
-  const rank = (alert) => (history ? 0 : SEVERITIES.indexOf(alert.severity));
+  const rank = (alert) => (history ? 0 : alert.clear_since ? SEVERITIES.length : SEVERITIES.indexOf(alert.severity));
   return html`
     <ul class="alert-list">
       ${alerts.toSorted((a, b) => rank(a) - rank(b)).slice(0, max).map((alert) => html`<${AlertItem} key=${alert.id} alert=${alert} brief=${!!max} />`)}
@@ -61,7 +64,7 @@ export function AlertList({ alerts, max, history }) {
 
 function Alerts({ tab, after }) {
   const history = tab === 'history';
-  const path = (history ? `${API}/alerts?state=resolved` : OPEN_ALERTS) + (after ? url`&after=${after}` : '');
+  const path = (history ? '/api/v1/monitoring/alerts?state=resolved' : OPEN_ALERTS) + (after ? url`&after=${after}` : '');
   return html`
     <${Loaded} resource=${useResource(path, ['alert'])}>
       ${(data) => html`

@@ -1,28 +1,63 @@
 import { html } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
+import { describeEvents } from '../activity.js';
+import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
 import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
-import { assessSafety, countObjects, withServices } from '../safety.js';
+import { Remedy } from '../remedies.js';
+import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
-import { HealProgress, ScanButton } from './tasks.js';
+import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
+import { ScanButton } from './scans.js';
 
 const CLUSTER_KEY = '/admin/cluster-key';
 const MAX_ALERTS = 4;
 const MAX_EVENTS = 6;
-const OLD_REPORT_MILLIS = 60_000;
-const HEAL_OUTCOMES = { healthy: 'Verified, no damage', interrupted: 'Heal requeued', retry: 'Heal failed, will retry', unrecoverable: 'Cannot be healed' };
-const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'inbox', secondary: 'question-circle' };
+const MAX_ROWS = 12;
+const OLD_REPORT_SECONDS = 60;
+const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'info-circle', secondary: 'question-circle' };
 
-function Verdict({ durability, health }) {
-  const safety = assessSafety(durability, connection.use() !== 'disconnected');
-  const { tone, headline, detail } = withServices(safety, health.data?.components?.services);
-  const old = Date.now() - Date.parse(durability.data?.at) > OLD_REPORT_MILLIS;
+function Concern({ concern, headline, inputs }) {
+  const { tone, detail, remedy, origins = [] } = concern;
+  const [outage] = remedy === 'rebuild' ? awaitingRebuild(inputs) : [];
+  const obstacle = healingObstacle(inputs);
   return html`
-    <section class="verdict tone-${tone}" id="verdict" role="status">
+    <li class="tone-${tone}">
+      <div>
+        ${!(detail && sentence(concern) === headline) && html`<strong>${sentence(concern)} </strong>`}
+        ${outage && html`<${RebuildTime} outage=${outage} obstacle=${obstacle} />${' '}`}
+        <${Advice} text=${detail} />
+      </div>
+      <div class="actions">
+        ${outage && !obstacle && html`<${RebuildButton} ids=${origins} />`}
+        <${Remedy} name=${outage ? 'origins' : remedy} subject=${{ origin: origins.length === 1 && origins[0] }} />
+      </div>
+    </li>`;
+}
+
+function Verdict({ inputs }) {
+  const { tone, headline, detail, concerns } = assessSafety(inputs);
+  // Both times are the node's.
+  const age = (Date.parse(current(inputs.health)?.timestamp) - Date.parse(current(inputs.durability)?.at)) / 1000;
+  return html`
+    <section class="verdict tone-${tone}" id="verdict">
       <${Icon} name=${VERDICT_ICONS[tone]} />
-      <div><h2>${headline}</h2><p>${detail}${old && html` Counted <${Time} value=${durability.data.at} />.`}</p></div>
+      <div role="status">
+        <h2>${headline}</h2>
+        <p><${Advice} text=${detail} />${age > OLD_REPORT_SECONDS && ` Counted ${format.duration(age)} ago.`}</p>
+      </div>
+      ${concerns.length > 0 && html`
+        <ul class="concerns">${concerns.map((concern) => html`<${Concern} key=${concern.clause} concern=${concern} headline=${headline} inputs=${inputs} />`)}</ul>`}
     </section>`;
+}
+
+function Stored({ durability, trees }) {
+  const inTrees = trees?.length > 0 && `, and ${format.plural(trees.length, 'tree')}`;
+  return html`
+    <${Stat} label="Stored" value=${format.bytes(durability?.bytes)}>
+      <${Detail}>${durability && html`${format.plural(durability.objects, 'object')} in ${format.plural(durability.buckets.length, 'bucket')}${inTrees}`}<//>
+    <//>`;
 }
 
 /** Shows the room in the layout that holds the most data, and lists the other layouts. */
@@ -31,11 +66,11 @@ function Capacity({ capacity }) {
   if (!main) return html`<${Stat} label="Usable space" value=${format.MISSING} />`;
   const room = (layout) => (layout.usable_bytes == null ? 'No known limit' : format.bytes(layout.usable_bytes));
   const limited = main.capacity_bytes != null;
-  const used = main.capacity_bytes ? Math.max(0, 1 - main.usable_bytes / main.capacity_bytes) : 1;
+  const used = usedShare(main);
   const wasteful = limited && main.limited_by.length > 0 && main.unusable_bytes > main.usable_bytes / 10;
   return html`
     <${Stat} label="Usable space" value=${room(main)}>
-      ${limited && html`<${Progress} fraction=${used} label="Used space" tone=${used >= 0.95 ? 'danger' : used >= 0.8 ? 'warning' : 'accent'} />`}
+      ${limited && html`<${Progress} fraction=${used} label="Used space" tone=${fillTone(used)} />`}
       <${Detail}>${limited && `${Math.round(100 * used)}% full `}as ${main.layout}${wasteful && `, limited by ${main.limited_by.join(', ')}`}<//>
       <${Detail}>${others.map((layout) => `${room(layout)} as ${layout.layout}`).join(', ')}<//>
     <//>`;
@@ -67,74 +102,65 @@ export const layoutName = ({ k, m }) => `${k}+${m}`;
 
 const BUCKET_COLUMNS = [
   ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
-  ['Layout', (row) => html`${layoutName(row.layout)}<${Detail}>${!row.unreachable_origins?.length && row.warning}<//>`],
+  ['Layout', (row) => layoutName(row.layout)],
   ['Objects', (row) => format.count(row.objects), 'number'],
   ['Size', (row) => format.bytes(row.bytes), 'number'],
   ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
-  ['Verified', (row) => html`<${Time} value=${row.oldest_verified} fallback=${row.objects ? 'Not yet' : format.MISSING} />`],
+  ['All deep-checked', (row) => (row.objects ? html`<${Time} value=${row.oldest_verified} fallback="Not yet" />` : format.MISSING)],
 ];
 
-/** Returns the tone, title and subject of an event. */
-function describe({ type, data }) {
-  const object = data.bucket && `${data.bucket}/${data.object}`;
-  if (type === 'alert') {
-    if (data.state === 'resolved') return ['success', 'Alert resolved', data.title];
-    return [toneOf(data.severity), data.acknowledged ? 'Alert acknowledged' : 'Alert', data.title];
-  }
-  switch (data.event) {
-    case 'issue_found':
-      return [data.severity === 'Critical' ? 'danger' : 'warning', format.words(data.issue_type), object];
-    case 'heal_ended':
-      if (data.outcome !== 'healed') return [toneOf(data.outcome), HEAL_OUTCOMES[data.outcome] ?? 'Heal ended', object];
-      return ['success', `Healed ${format.plural(data.shards_repaired, 'shard')}`, object];
-    case 'scan_ended':
-      return [toneOf(data.status), `Scan ${data.status.toLowerCase()}`, `${data.scan_id} found ${format.plural(data.issues_detected, 'issue')}`];
-    case 'origin_changed':
-      return [toneOf(data.health), `Origin ${data.origin} is ${data.health}`, data.reason];
-    case 'node_changed':
-      return [data.reachable ? 'success' : 'danger', `Node ${data.node} is ${data.reachable ? 'reachable' : 'unreachable'}`];
-    case 'events_omitted':
-      return ['secondary', `${format.plural(data.count, 'more event')}`, format.words(data.omitted)];
-    default:
-      return ['info', format.words(data.event), object ?? data.reason ?? data.origin];
-  }
+function TreeState({ tree }) {
+  const { tone, label } = assessTree(tree);
+  return html`<${Status} tone=${tone}>${tone === 'success' && tree.replicas.files ? `Survives ${label}` : label}<//>`;
 }
 
+const TREE_COLUMNS = [
+  ['Tree', ({ name }) => html`<a class="name" href=${url`#/buckets?tree=${name}`}>${name}</a>`],
+  ['Sources', ({ origins, unreachable_origins: down }) => `${origins.length - down.length} of ${origins.length} up`, 'text-nowrap'],
+  ['Files', (tree) => format.count(tree.replicas?.files), 'number'],
+  ['State', (tree) => html`<${TreeState} tree=${tree} />`],
+  ['Verified', (tree) => html`<${Time} value=${tree.verified_at} fallback="Not yet" /><${Detail}>${tree.verifying && 'In progress'}<//>`],
+  ['', ({ name, verifying }) => can('admin') && !verifying && html`
+    <${ActionButton} action=${() => request('POST', url`/api/v1/trees/${name}/verify`)} done="Verification started">Verify now<//>`, 'row-actions'],
+];
+
+/** Shows the rows that are most at risk, and links to the rest. */
+function RiskTable({ rows, risk, noun, ...table }) {
+  return html`
+    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a)).slice(0, MAX_ROWS)} ...${table} />
+    ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(rows.length - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
+}
+
+const bucketRisk = (bucket) => (bucket.objects ? 1000 - bucket.survives_losses + (countObjects(bucket).reduced ? 0.5 : 0) : 0);
+const treeRisk = (tree) => ['success', 'info', 'warning', 'danger'].indexOf(assessTree(tree).tone);
+
 function Activity() {
-  const events = recentEvents.use().slice(0, MAX_EVENTS);
-  if (!events.length) {
+  const entries = describeEvents(recentEvents.use()).slice(0, MAX_EVENTS);
+  if (!entries.length) {
     return html`<${Empty} icon="activity" title="No events yet">Damage, heals and origin changes appear here as they happen.<//>`;
   }
   return html`
     <ul class="feed">
-      ${events.map((event) => {
-        const [tone, title, subject] = describe(event);
-        return html`
-          <li class="tone-${tone}">
-            <div><strong>${title}</strong><${Detail}>${subject}<//></div>
-            <time class="detail" datetime=${event.timestamp}>${new Date(event.timestamp).toLocaleTimeString('en-GB')}</time>
-          </li>`;
-      })}
+      ${entries.map(({ tone, title, subject, timestamp }) => html`
+        <li class="tone-${tone}">
+          <div><strong>${title}</strong><${Detail}>${subject && html`<${Advice} text=${subject} />`}<//></div>
+          <time class="detail" datetime=${timestamp}>${new Date(timestamp).toLocaleTimeString('en-GB')}</time>
+        </li>`)}
     </ul>`;
 }
 
-const componentName = (name) => ({ gc: 'Garbage collection', scst: 'SCST', vtl: 'VTL' })[name] ?? format.words(name);
-
-function Components({ health }) {
+/** The verdict explains each component that is not healthy. */
+function Components({ health, obstacle }) {
+  const stateOf = (name, { status }) => ((name === 'heal' || (name === 'scanner' && obstacle === 'stopped')) && obstacle) || status;
   return html`
     <${Loaded} resource=${health}>
-      ${({ components = {} }) => {
-        const entries = Object.entries(components);
-        const failing = entries.filter(([, part]) => part.status !== 'healthy' && part.message);
-        return html`
-          <div class="card-body">
-            <div class="d-flex flex-wrap gap-2">
-              ${entries.map(([name, part]) => html`
-                <${Status} value=${part.status}>${componentName(name)}${part.status !== 'healthy' && `: ${part.status}`}<//>`)}
-            </div>
-            ${failing.map(([name, part]) => html`<div class="detail mt-2">${componentName(name)}: ${part.message}</div>`)}
-          </div>`;
-      }}
+      ${({ components = {} }) => html`
+        <div class="card-body d-flex flex-wrap gap-2">
+          ${Object.entries(components).map(([name, part]) => {
+            const state = stateOf(name, part);
+            return html`<${Status} tone=${state === obstacle ? 'warning' : toneOf(state)}>${componentName(name)}${state !== 'healthy' && `: ${state}`}<//>`;
+          })}
+        </div>`}
     <//>`;
 }
 
@@ -151,42 +177,58 @@ function KeyReminder() {
     </div>`;
 }
 
+/** Loads the inputs of `assessSafety`. What could not be refreshed is dropped, so that no card shows an outdated state. */
+function useSafetyInputs() {
+  const connected = connection.use() !== 'disconnected';
+  const resources = {
+    ...useHealing(),
+    durability: useResource('/api/v1/durability', ['task', 'storage', 'system', 'alert'], 5_000),
+    trees: useResource('/api/v1/durability/trees', ['task', 'storage'], 5_000),
+    health: useResource('/api/v1/health', ['system', 'storage', 'alert']),
+    origins: useResource('/api/v1/origins', ['storage']),
+    capacity: useResource('/api/v1/pool/capacity', ['storage', 'alert']),
+    alerts: useResource(OPEN_ALERTS, ['alert']),
+    tasks: useResource('/api/v1/tasks', ['system']),
+  };
+  const fresh = Object.entries(resources).map(([name, { data, error }]) => [name, error ? { error } : { data }]);
+  return { ...Object.fromEntries(fresh), connected };
+}
+
 export function OverviewPage() {
-  const durability = useResource('/api/v1/durability', ['task', 'storage', 'system'], 5_000);
-  const health = useResource('/api/v1/health', ['system', 'storage']);
-  const originList = useResource('/api/v1/origins', ['storage']);
-  const origins = originList.error ? undefined : originList.data?.origins;
-  const capacity = useResource('/api/v1/pool/capacity', ['storage']);
-  const alerts = useResource(OPEN_ALERTS, ['alert']);
+  const inputs = useSafetyInputs();
+  const { durability, health, alerts } = inputs;
+  const trees = inputs.trees.data?.trees;
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
-    <${Verdict} durability=${durability} health=${health} />
+    <${Verdict} inputs=${inputs} />
     <${KeyReminder} />
-    ${durability.data?.warnings?.map((text) => html`<div class="alert alert-warning text-break" role="note">${text}</div>`)}
+    ${durability.data?.warnings?.map((text) => html`<div class="alert alert-secondary text-break" role="note"><${Advice} text=${text} /></div>`)}
     <div class="stats">
-      <${Stat} label="Stored" value=${format.bytes(durability.data?.bytes)}>
-        <${Detail}>${durability.data && `${format.plural(durability.data.objects, 'object')} in ${format.plural(durability.data.buckets.length, 'bucket')}`}<//>
-      <//>
-      <${Capacity} capacity=${capacity.error ? undefined : capacity.data} />
-      <${OriginSummary} origins=${origins} />
-      <${HealProgress} />
+      <${Stored} durability=${durability.data} trees=${trees} />
+      <${Capacity} capacity=${inputs.capacity.data} />
+      <${OriginSummary} origins=${inputs.origins.data?.origins} />
+      <${HealQueue} healing=${inputs} />
     </div>
     <div class="columns">
       <div>
         <${Card} title="Redundancy by bucket">
           <${Loaded} resource=${durability}>
             ${({ buckets }) => html`
-              <${Table} rows=${buckets} columns=${BUCKET_COLUMNS} rowKey=${(row) => row.bucket}
+              <${RiskTable} rows=${buckets} risk=${bucketRisk} noun="bucket" columns=${BUCKET_COLUMNS} rowKey=${(row) => row.bucket}
                 empty=${html`<${Empty} icon="bucket" title="No buckets"><a href="#/buckets">Create the first one</a><//>`} />`}
           <//>
         <//>
+        ${trees?.length > 0 && html`
+          <${Card} title="Trees" id="tree-safety">
+            <${RiskTable} rows=${trees} risk=${treeRisk} noun="tree" columns=${TREE_COLUMNS} rowKey=${(tree) => tree.name} />
+          <//>`}
         <${Card} title="Active alerts" actions=${html`<a href="#/alerts">View all</a>`}>
           <${Loaded} resource=${alerts}>${(data) => html`<${AlertList} alerts=${data.alerts} max=${MAX_ALERTS} />`}<//>
         <//>
       </div>
       <div>
         <${Card} title="Live activity" id="activity"><${Activity} /><//>
-        <${Card} title="Components"><${Components} health=${health} /><//>
+        <${Card} title="Components"><${Components} health=${health} obstacle=${healingObstacle(inputs)} /><//>
       </div>
     </div>`;
 }

@@ -7,14 +7,14 @@ const PRIORITIES = ['Low', 'Normal', 'High', 'Critical', 'Emergency'];
 const BUCKET_CLASSES = ['critical_buckets', 'important_buckets', 'standard_buckets'];
 
 /** Saves with If-Match, so that a concurrent change is reported instead of overwritten. */
-function PolicyCard({ title, path, toBody, fields }) {
+function PolicyCard({ title, resource, put, fields }) {
   const save = (policy) => async (values) => {
-    await request('PUT', path, toBody(values, policy), { 'If-Match': `"${policy.version}"` });
+    await put(values, policy, { 'If-Match': `"${policy.version}"` });
     toast(`${title} saved`);
   };
   return html`
     <${Card} title=${title}>
-      <${Loaded} resource=${useResource(path, [], 0)}>
+      <${Loaded} resource=${resource}>
         ${(policy) => html`
           <${Form} key=${policy.version} submitLabel="Save" readOnly=${!can('admin')} onSubmit=${save(policy)}>${fields(policy)}<//>`}
       <//>
@@ -26,7 +26,7 @@ const scanFields = (policy) => html`
   <${Field} half name="default_scan_interval" label="Interval" required value=${policy.default_scan_interval} help="For example 30m or 24h." />
   <${Field} half name="deep_scan_probability" label="Share verified in depth" type="number" min="0" max="1" step="any" required value=${policy.deep_scan_probability} help="From 0 to 1." />
   <${Field} half name="concurrent_scanners" label="Concurrent scanners" type="number" min="1" required value=${policy.concurrent_scanners} />
-  <${Field} name="bandwidth_limit_mbps" label="Bandwidth limit (MB/s)" type="number" min="0" step="any" value=${policy.bandwidth_limit_mbps} help="0 is unlimited." />
+  <${Field} name="bandwidth_limit_mbps" label="Bandwidth limit (MB/s)" type="number" min="0" value=${policy.bandwidth_limit_mbps} help="0 is unlimited." />
   <${Field} name="priority_buckets" label="Buckets to scan first" value=${policy.priority_buckets.join(', ')} help="Separate names with commas." />
   <${Field} name="scan_windows" label="Scan windows (UTC)" value=${policy.scan_windows.join(', ')} placeholder="Any time" help="For example 22:00-06:00. Scans of High priority ignore them." />
   <${Field} name="max_verification_age" label="Maximum verification age" value=${Object.entries(policy.max_verification_age).map((entry) => entry.join('=')).join(', ')} help="For example photos=30d. Separate buckets with commas." />
@@ -34,13 +34,15 @@ const scanFields = (policy) => html`
 
 const healFields = (policy) => html`
   <${Field} half name="max_concurrent_heals" label="Concurrent heals" type="number" min="1" required value=${policy.max_concurrent_heals} />
-  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="0" step="any" value=${policy.throttle_mbps} help="Per origin, while clients are busy." />
-  <${Field} half name="rebuild_after" label="Rebuild after" value=${policy.rebuild_after} help="How long an origin may be unreachable." />
+  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="10" value=${policy.throttle_mbps} help="Per origin, while clients are busy." />
+  <${Field} half name="rebuild_after" label="Rebuild after" value=${policy.rebuild_after} help="How long an origin may be down, such as 30m, or never." />
   <${Field} half name="emergency_heal_timeout" label="Emergency timeout" required value=${policy.emergency_heal_timeout} />
   ${BUCKET_CLASSES.map((name) => html`
     <${Field} half name=${name} label="Priority of ${format.words(name).toLowerCase()}" options=${PRIORITIES} value=${policy.priority_mapping[name]} />`)}
   <${Field} name="auto_heal_enabled" label="Heal damage automatically" type="checkbox" value=${policy.auto_heal_enabled} />
-  <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />`;
+  <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />
+  <${Field} name="restripe_paused" label="Pause re-encoding to new layouts" type="checkbox" value=${policy.restripe_paused} />
+  <${Field} name="rewrite_untagged" label="Rewrite old data that has no block tags" type="checkbox" value=${policy.rewrite_untagged} />`;
 
 function scanBody(values, policy) {
   const ages = Object.fromEntries(Object.keys(policy.max_verification_age).map((bucket) => [bucket, 'never']));
@@ -65,10 +67,16 @@ function healBody(values) {
   return body;
 }
 
-export const PoliciesPage = () => html`
-  <${PageHeader} title="Policies" subtitle="Changes apply immediately on every node" />
-  <div class="columns even">
-    <${PolicyCard} title="Scan policy" path="/admin/policy/scan" fields=${scanFields}
-      toBody=${scanBody} />
-    <${PolicyCard} title="Heal policy" path="/admin/policy/heal" fields=${healFields} toBody=${healBody} />
-  </div>`;
+const putScanPolicy = (values, policy, headers) => request('PUT', '/admin/policy/scan', scanBody(values, policy), headers);
+const putHealPolicy = (values, _, headers) => request('PUT', '/admin/policy/heal', healBody(values), headers);
+
+export function PoliciesPage() {
+  const scanPolicy = useResource('/admin/policy/scan', [], 0);
+  const healPolicy = useResource('/admin/policy/heal', [], 0);
+  return html`
+    <${PageHeader} title="Policies" subtitle="Changes apply immediately on every node" />
+    <div class="columns even">
+      <${PolicyCard} title="Scan policy" resource=${scanPolicy} fields=${scanFields} put=${putScanPolicy} />
+      <${PolicyCard} title="Heal policy" resource=${healPolicy} fields=${healFields} put=${putHealPolicy} />
+    </div>`;
+}

@@ -1,0 +1,102 @@
+// The node words its advice for mails, logs and the command line. This module points to the
+// dashboard's own controls instead.
+import { html } from './lib.js';
+import { url } from './api.js';
+
+const bucketSettings = (name) => url`#/buckets?bucket=${name}&settings=general`;
+
+/** Pairs of a command and a function from its match to the name and address of its control. */
+const CONTROLS = [
+  [/^buckets (?:set|show) ([^\s'`]+)/, ([, name]) => [`the settings of ${name}`, bucketSettings(name)]],
+  [/^aws s3api put-bucket-encryption/, () => ["the bucket's encryption settings", '#/buckets']],
+  [/^(buckets|trees)/, () => ['Buckets', '#/buckets']],
+  [/^origins replace/, () => ['Replace']],
+  [/^origins mark-lost/, () => ['Mark as lost']],
+  [/^origins add/, () => ['Add origin', '#/origins']],
+  [/^POST \/admin\/system/, () => ['the button under Tasks', '#/tasks']],
+  [/^(origins drain|tasks|scan|heal |gc)/, () => ['Tasks', '#/tasks']],
+  [/^plan/, () => ['the capacity plan', '#/origins?tab=plan']],
+  [/^pool|^PATCH \/api\/v1\/pool/, () => ['the pool settings', '#/origins?tab=pool']],
+  [/^(origins|nodes)/, () => ['Nodes and origins', '#/origins']],
+  [/^policy/, () => ['Policies', '#/policies']],
+  [/^(catalog|rebuild-catalog|cluster-key)/, () => ['System', '#/system']],
+  [/^(keys|tokens)/, () => ['Access keys', '#/keys']],
+  [/^channels/, () => ['Channels', '#/alerts?tab=channels']],
+  [/^notifications/, () => ['Integrations', '#/integrations']],
+  [/^(status|health|durability)/, () => ['Overview', '#/']],
+];
+
+/** A command that is quoted, that ends the text after a colon, or that is a REST call; with the verb before it. */
+const COMMAND = /(\b[Rr]un(?: this)?(?: for each bucket)?:? )?(?:['`](kintsugi [^'`]+)['`]|(?<=: )((?:kintsugi|aws) .+$)|((?:POST|PATCH) \/[\w/]+)|`([^`]+)`)/g;
+
+function controlFor(command) {
+  const name = command.replace(/^kintsugi /, '');
+  const [pattern, describe] = CONTROLS.find(([candidate]) => candidate.test(name)) ?? [];
+  return describe?.(name.match(pattern));
+}
+
+/** Shows a message of the node, with a link in place of each command that has a control. */
+export function Advice({ text }) {
+  if (!text) return null;
+  const parts = [];
+  let end = 0;
+  for (const match of text.matchAll(COMMAND)) {
+    const [whole, verb = '', quoted, trailing, call, code] = match;
+    const [label, href] = (!code && controlFor(quoted ?? trailing ?? call)) || [];
+    parts.push(text.slice(end, match.index));
+    end = match.index + whole.length;
+    if (!label) parts.push(verb, html`<code>${quoted ?? trailing ?? call ?? code}</code>`);
+    else parts.push(verb && (verb[0] === 'R' ? 'Use ' : 'use '), href ? html`<a href=${href}>${label}</a>` : `"${label}"`, trailing && '.');
+  }
+  return html`<span class="advice">${parts}${text.slice(end)}</span>`;
+}
+
+const capacity = ['Add an origin, or delete data that is no longer needed.', 'plan'];
+const quota = ['Delete data, or raise the quota.', 'bucket'];
+
+/**
+ * What to do about the alerts of the built-in rules: a sentence and the names of its controls. A
+ * rule that is not listed needs work on a machine, and keeps its own advice.
+ */
+export const ALERT_ADVICE = new Map(Object.entries({
+  StorageCapacityWarning: capacity,
+  StorageCapacityCritical: [...capacity, 'collect-garbage'],
+  StorageFillingUp: capacity,
+  OriginAlmostFull: ['Rebalance the pool, add an origin, or delete data.', 'pool', 'origins'],
+  BucketUnderprotected: ['The overview names the buckets. Make room for them, or accept a layout by saving it in the bucket\'s settings.', 'plan', 'buckets'],
+  BucketQuotaWarning: quota,
+  BucketQuotaCritical: quota,
+  TaskFailure: ['Find the reason among the recent scans and heals, fix it, and repeat the task.', 'tasks'],
+  JobFailing: ["The task list gives the reason, and the log of the job's node the details.", 'tasks'],
+  SystemServiceDown: ['The list of nodes shows the node and the cause. Fix it, then restart the node.', 'nodes'],
+  DatabaseCommitsBlocked: ['Start or reconnect a standby of the database.', 'nodes'],
+  DatabaseNotSynchronous: ["Disable this rule if the database's provider replicates it by other means.", 'nodes', 'rules'],
+  DatabaseStandbyMissing: ['Start the standby. If it is gone for good, remove its host from the URI and drop its slot.', 'nodes'],
+  CatalogFenced: ['Connect the right database, or rebuild the catalog.', 'system'],
+  NodeDown: ['Check the machine and its network, then start the node.', 'nodes'],
+  OriginDown: ['Reconnect the disk, or install a new one and replace it.', 'origins'],
+  OriginStalled: ['Check the kernel log and the cable or server. The origin returns to service by itself.', 'origins'],
+  RedundancyReduced: ['If the number does not fall, check that healing is on and that enough origins have free space.', 'tasks'],
+  DataUnrecoverable: ['Reconnect any origin that is down, and do not erase it. A deep scan finds the objects; restore those from a backup.', 'origins', 'scan'],
+  VerificationOverdue: ['Start a deep scan, and raise the share that is verified in depth. A remote origin may need a larger budget.', 'scan', 'policies'],
+  VerificationAgeExceeded: ['Resume paused scans, raise the bandwidth limit, or widen the scan windows.', 'tasks', 'policies'],
+  VerificationBandwidthTooLow: ['Raise the bandwidth limit or the maximum verification age, or widen the scan windows.', 'policies'],
+  HealStalled: ['Check whether healing is stopped or blocked, and that an origin has free space.', 'tasks'],
+  OriginBudgetExhausted: ['Check its traffic, and raise its monthly budget.', 'origins'],
+  DeviceFailing: ['Drain the origin to move its data elsewhere.', 'origins'],
+  OriginReadOnly: ['Read the kernel log, check the file system and mount it writable. If the disk is failing, drain it.', 'origins'],
+  OriginInSafeMode: ['Replace the disk, or fix its cable or controller. Then start a deep scan and check the origin.', 'origins', 'scan'],
+  OriginDegraded: ['Free space on it, or check its disk, cable or server.', 'origins'],
+  OriginDisabled: ['Enable it when your work on it is done, or remove it if it is gone for good.', 'origins'],
+  OriginInodesLow: ['Delete other files on it, or drain it and create its file system with more inodes.', 'origins'],
+  CredentialsExpiring: ['Issue new ones, and remove the old ones.', 'keys'],
+  ChannelFailing: ['Fix the receiver or the channel, and send a test.', 'channels'],
+  NotificationTargetBehind: ['Fix, speed up or enable the receiver, and send a test. A larger backlog gives it more time.', 'integrations'],
+  NotificationEventsDropped: ['Fix the receiver, and have its application list the buckets to catch up.', 'integrations'],
+  ClusterKeyNotCopied: ['Keep a copy of the cluster key away from this machine, and confirm that you have.', 'system'],
+  HealingStopped: ['Switch healing back on.', 'resume-healing'],
+  HealingBlocked: ['Add an origin in another failure domain, or cancel the drain.', 'origins', 'tasks'],
+  JournalDegraded: ['Make enough origins reachable and writable.', 'origins', 'system'],
+  TreeFilesCorrupt: ['Let the tree heal its files if another source has them, and otherwise restore them from a backup.', 'buckets'],
+  ComponentDegraded: ['Remove the cause that the message names. The task list shows the work that it holds up.', 'tasks'],
+}));

@@ -1,0 +1,36 @@
+// The controls that the verdict and the alerts offer next to a problem.
+import { html } from './lib.js';
+import { can, request, url } from './api.js';
+import { ActionButton } from './components.js';
+import { enableHealing, startSystem } from './pages/healing.js';
+import { ManageButton } from './pages/origin-dialog.js';
+import { ScanButton } from './pages/scans.js';
+
+const link = (href, label) => html`<a class="btn btn-sm btn-default" href=${href}>${label}</a>`;
+const adminLink = (href, label) => can('admin') && link(href, label);
+const action = (label, run, done) => can('admin') && html`<${ActionButton} action=${run} done=${done}>${label}<//>`;
+
+const REMEDIES = {
+  alerts: () => link('#/alerts', 'Show alerts'),
+  bucket: ({ bucket }) => adminLink(url`#/buckets?bucket=${bucket}&settings=general`, 'Bucket settings'),
+  buckets: () => link('#/buckets', 'Show buckets'),
+  channels: () => link('#/alerts?tab=channels', 'Show channels'),
+  integrations: () => adminLink('#/integrations', 'Show targets'),
+  keys: () => adminLink('#/keys', 'Show keys and tokens'),
+  nodes: () => link('#/origins', 'Show nodes'),
+  origins: ({ origin }) => (origin ? html`<${ManageButton} id=${origin} />` : link('#/origins', 'Show origins')),
+  plan: () => link('#/origins?tab=plan', 'Plan capacity'),
+  policies: () => link('#/policies', 'Scan policy'),
+  pool: () => adminLink('#/origins?tab=pool', 'Rebalance'),
+  rules: () => link('#/alerts?tab=rules', 'Show rules'),
+  scan: () => html`<${ScanButton} style="btn-sm btn-default" />`,
+  system: () => link('#/system', 'Open System'),
+  tasks: () => link('#/tasks', 'Show tasks'),
+  'collect-garbage': () => action('Free deleted space', () => request('POST', '/api/v1/gc/run', {}), 'Garbage collection started'),
+  'enable-healing': () => action('Turn on healing', enableHealing, 'Automatic healing is on'),
+  'resume-healing': () => action('Start healing', () => startSystem().then(enableHealing), 'Healing is on'),
+  'start-system': () => action('Start healing', startSystem, 'Scanning and healing started'),
+};
+
+/** @param subject the `origin` or `bucket` that the problem is about, if there is one */
+export const Remedy = ({ name, subject = {} }) => REMEDIES[name]?.(subject);
