@@ -161,7 +161,7 @@ paths:
         The URL is derived from the host and port under which the caller has reached this API.
         Fails with 404 on a node that does not serve S3.
       tags: [access]
-      x-permission: authenticated
+      x-permission: monitoring:read
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Endpoint"}}
 

@@ -741,6 +741,16 @@ class AccessControlIT {
   }
 
   @Test
+  void listsMarkWhatIsDeclared() {
+    for (var collection : List.of("users", "keys")) {
+      assertThat(admin("GET", "/api/v1/" + collection, null).getJsonArray(collection))
+          .map(item -> ((JsonObject) item).getBoolean("declared"))
+          .containsOnlyOnce(true);
+    }
+    assertThat(admin("GET", "/api/v1/s3-endpoint", null).getString("url")).isEqualTo(node.s3Url());
+  }
+
+  @Test
   void declaredKeyReadsTheDeclaredBucket() {
     assertThat(presignedGet(new Key("declared", "from-toml"), "mine").status()).isEqualTo(200);
   }

@@ -241,6 +241,10 @@ class RestVerticleTest extends RestFixture {
         // These need the access verticle; see AccessControlIT.
         continue;
       }
+      if (template.matches("/api/v1/(s3-endpoint|import-sources/.*)")) {
+        // These need an S3 server; see AdministrationDashboardIT.
+        continue;
+      }
       if (template.startsWith("/api/v1/notifications")) {
         // These need a database.
         continue;

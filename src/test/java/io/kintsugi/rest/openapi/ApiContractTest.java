@@ -43,6 +43,7 @@ class ApiContractTest {
         .extracting(ApiOperation::permission)
         .isSubsetOf(
             "public",
+            "authenticated",
             "monitoring:read",
             "monitoring:write",
             "metrics:write",
