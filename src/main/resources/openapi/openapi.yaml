@@ -38,6 +38,7 @@ x-includes:
   - pool.yaml
   - gc.yaml
   - trees.yaml
+  - uploads.yaml
   - blocks.yaml
   - catalog.yaml
   - access.yaml

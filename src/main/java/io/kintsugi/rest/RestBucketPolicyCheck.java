@@ -17,6 +17,7 @@ import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Authorizes the data routes as the S3 actions that they amount to.
@@ -56,6 +57,21 @@ final class RestBucketPolicyCheck {
       case "listObjects", "listTreeFiles" -> requireListing(request, S3Action.LIST_BUCKET);
       case "listBlocks", "countBlocks" ->
           access.require(access.toRequest(S3Action.LIST_BUCKET, null, null));
+      case "listUploads", "listTreeUploads" ->
+          requireListing(request, S3Action.LIST_BUCKET_UPLOADS);
+      case "getUpload", "getTreeUpload" ->
+          requireOnObject(S3Action.LIST_MULTIPART_UPLOAD_PARTS, request, false);
+      case "abortUpload", "abortTreeUpload" ->
+          requireOnObject(S3Action.ABORT_MULTIPART_UPLOAD, request, false);
+      // As in S3, an upload gets its settings when it starts, and its precondition when it ends.
+      case "createUpload", "createTreeUpload" ->
+          requireUploadStep(request, ConditionKeys::isPrecondition);
+      case "writeUploadPart", "writeTreeUploadPart" ->
+          requireUploadStep(
+              request,
+              key -> ConditionKeys.isPrecondition(key) || ConditionKeys.isFixedAtCreation(key));
+      case "completeUpload", "completeTreeUpload" ->
+          requireUploadStep(request, ConditionKeys::isFixedAtCreation);
       default -> requireOnObject(actionOf(operation), request, blockStore);
     }
   }
@@ -78,7 +94,19 @@ final class RestBucketPolicyCheck {
             request.query(query -> query.requiredInt("limit"))));
   }
 
+  private static void requireUploadStep(RestRequest request, Predicate<String> checkedElsewhere) {
+    requireOnObject(S3Action.PUT_OBJECT, request, false, checkedElsewhere);
+  }
+
   private static void requireOnObject(S3Action action, RestRequest request, boolean blockStore) {
+    requireOnObject(action, request, blockStore, _ -> false);
+  }
+
+  private static void requireOnObject(
+      S3Action action,
+      RestRequest request,
+      boolean blockStore,
+      Predicate<String> checkedElsewhere) {
     var access = request.access();
     var key =
         blockStore ? request.pathParam("cid") : request.query(query -> query.requiredText("key"));
@@ -87,7 +115,7 @@ final class RestBucketPolicyCheck {
         Map.of(
             ConditionKeys.IF_MATCH, optional(request.header("If-Match")),
             ConditionKeys.IF_NONE_MATCH, optional(request.header("If-None-Match")));
-    var target = access.toRequest(action, key, versionId, values);
+    var target = access.toRequest(action, key, versionId, values, checkedElsewhere);
     access.require(target);
     if (!blockStore
         && action != S3Action.GET_OBJECT

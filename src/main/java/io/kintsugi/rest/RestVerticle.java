@@ -46,6 +46,7 @@ import io.kintsugi.rest.resource.TaskResource;
 import io.kintsugi.rest.resource.TreeContentResource;
 import io.kintsugi.rest.resource.TreeMaintenanceResource;
 import io.kintsugi.rest.resource.TreeResource;
+import io.kintsugi.rest.resource.UploadResource;
 import io.kintsugi.rest.support.BlockMemoryLimiter;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.GatewayMemoryLimiter;
@@ -114,6 +115,8 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new TreeResource(env).routes());
     routes.addAll(new TreeMaintenanceResource(env).routes());
     routes.addAll(new TreeContentResource(env).routes());
+    routes.addAll(UploadResource.ofBuckets(env).routes());
+    routes.addAll(UploadResource.ofTrees(env).routes());
     routes.addAll(new BlockResource(env).routes());
     routes.addAll(new OriginResource(env).routes());
     routes.addAll(new OriginRegistryResource(env).routes());

@@ -51,6 +51,9 @@ final class RetentionSweep {
   private static final int MAX_EXAMPLES = 100;
   private static final Duration DRY_RUN_LIMIT = Duration.ofSeconds(20);
 
+  /// How long a multipart upload over REST may go without a new part.
+  private static final Duration MAX_UPLOAD_IDLE_TIME = Duration.ofDays(1);
+
   /// Leaves the catalog to clients between the pages of a real sweep.
   private static final Duration PAGE_DELAY = Duration.ofMillis(25);
 
@@ -145,7 +148,12 @@ final class RetentionSweep {
   }
 
   private Future<Void> applySavedPolicies() {
-    return sweepRemainingBuckets(new HashSet<>());
+    return sweepRemainingBuckets(new HashSet<>())
+        .compose(_ ->
+            expireHistory(
+                ExpiryKind.UPLOADS,
+                RetentionContract.EXPIRE_IDLE_UPLOADS,
+                MAX_UPLOAD_IDLE_TIME.toMillis()));
   }
 
   /// Repeats until no bucket is left, because rules may be added while the sweep runs.

@@ -135,12 +135,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
             treeWriteHandlers,
             treeCopyHandlers,
             new TreeMultipartHandlers(
-                env,
-                treeWriteHandlers,
-                treeCopyHandlers,
-                putHandlers,
-                multipartHandlers,
-                keepAlive));
+                env, treeCopyHandlers, putHandlers, multipartHandlers, keepAlive));
     probeHandlers = new HealthProbeHandlers(env);
     corsFilter = new CorsFilter(documents, config.corsOrigins(), config.usesDevelopmentSecret());
     corsHandlers = new CorsHandlers(env, documents);

@@ -12,6 +12,8 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectLockConfiguration;
 import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.contract.model.VersionAttributes;
@@ -114,6 +116,38 @@ class ObjectExpiryIT {
             + " AND b.name = '"
             + bucket
             + "'");
+  }
+
+  @Test
+  void onlyRestUploadsWithoutARecentPartExpireByThemselves() {
+    catalog.createBucket("idle");
+    var rest = Map.of(VersionAttributes.REST_UPLOAD, "true");
+    createUploadWithPart("abandoned", rest);
+    createUploadWithPart("over-s3", Map.of());
+    catalog.sql("UPDATE part SET created = now() - interval '2 hours' RETURNING 1");
+    createUploadWithPart("slow", rest);
+    catalog.sql("UPDATE upload SET created = now() - interval '3 hours' RETURNING 1");
+
+    var request = new RetentionContract.ExpireHistory(3_600 * SECOND, false);
+    assertThat(catalog.call(RetentionContract.EXPIRE_IDLE_UPLOADS, request).count()).isEqualTo(1);
+
+    var listing = new CatalogMultipartContract.ListUploads("idle", "", null, null, 10);
+    assertThat(catalog.call(CatalogMultipartContract.LIST_UPLOADS, listing).uploads())
+        .extracting(CatalogMultipartContract.Upload::key)
+        .containsExactly("over-s3", "slow");
+  }
+
+  private void createUploadWithPart(String key, Map<String, String> attributes) {
+    var info = CatalogFixture.info(0, "").withAttributes(attributes);
+    var upload =
+        catalog.call(
+            CatalogMultipartContract.CREATE_UPLOAD,
+            new CatalogMultipartContract.CreateUpload("idle", key, info));
+    var segment = catalog.segment(session, 0, 0, 100, new ErasureLayout(2, 1));
+    catalog.call(
+        CatalogMultipartContract.COMMIT_PART,
+        new CatalogMultipartContract.CommitPart(
+            session, "idle", key, upload.uploadId(), 1, 100, "0".repeat(32), List.of(segment)));
   }
 
   @Test

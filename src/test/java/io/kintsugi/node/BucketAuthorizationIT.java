@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +54,7 @@ import software.amazon.awssdk.services.s3.model.PublicAccessBlockConfiguration;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Error;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 import software.amazon.awssdk.services.s3.model.Tag;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
@@ -584,11 +586,122 @@ class BucketAuthorizationIT {
     assertThat(anonymous.get("/" + regular + "/copy").status()).isEqualTo(200);
     assertDeletesOnlyThePublicKey(bob);
     assertRestObeysDeny("/api/v1/trees/photos", "/files", "/file");
+    assertRestUploadsObeyPolicies("/api/v1/trees/photos");
+    // The staged uploads of a tree cannot be reached under a longer name.
+    assertThat(rest.get("/api/v1/trees/photos%2Fsecret/uploads").status()).isBetween(400, 404);
+    assertThat(rest.get("/api/v1/buckets/.trees/uploads").status()).isEqualTo(403);
   }
 
   @Test
   void denyAlsoAppliesToTheRestDataRoutes() {
     assertRestObeysDeny("/api/v1/buckets/" + bucket, "/objects", "/shards");
+  }
+
+  @Test
+  void restUploadsObeyPolicies() {
+    assertRestUploadsObeyPolicies("/api/v1/buckets/" + bucket);
+  }
+
+  private void assertRestUploadsObeyPolicies(String base) {
+    setPolicy(
+        statement("Deny", BOB, "*", "/secret/*", "{}"),
+        statement("Deny", BOB, "PutObject", "/*", "{'Null':{'s3:if-none-match':'true'}}"),
+        statement("Deny", BOB, "AbortMultipartUpload", "/*", "{}"),
+        statement("Deny", BOB, "ListBucketMultipartUploads", "", "{}"));
+    var token = createToken(bucket);
+    var create = new String[] {token[0], token[1], "If-None-Match", "*"};
+    var secret = startRestUpload(base, "secret/new");
+    var completion = completion(secret.formatted("/parts/1"));
+    assertThat(
+            List.of(
+                rest.call("POST", base + "/uploads?key=secret/new", null, token),
+                rest.call("POST", base + "/uploads?key=public/new", null, createToken("another")),
+                rest.call("GET", base + "/uploads", null, token),
+                rest.call("GET", secret.formatted(""), null, token),
+                rest.call("PUT", secret.formatted("/parts/1"), "x", token),
+                rest.call("POST", secret.formatted("/complete"), completion, create)))
+        .extracting(RestTestClient.Response::status)
+        .containsOnly(403);
+    var underOtherKey = secret.formatted("/complete").replace("secret/", "public/");
+    assertThat(rest.call("POST", underOtherKey, completion, create).status()).isEqualTo(404);
+    assertThat(rest.call("DELETE", secret.formatted(""), null).status()).isEqualTo(200);
+
+    // The precondition that the policy demands is due only at the completion.
+    var upload = startRestUpload(base, "public/new", token);
+    completion = completion(upload.formatted("/parts/1"), token);
+    assertThat(rest.call("DELETE", upload.formatted(""), null, token).status()).isEqualTo(403);
+    assertThat(rest.call("POST", upload.formatted("/complete"), completion, token).status())
+        .isEqualTo(403);
+    assertThat(rest.call("POST", upload.formatted("/complete"), completion, create).status())
+        .isEqualTo(200);
+    assertThat(rest.get(base + "/content?key=public/new").response().body()).isEqualTo("part");
+    assertThat(rest.call("DELETE", base + "/content?key=public/new", null).status()).isEqualTo(200);
+  }
+
+  @Test
+  void restUploadGetsTheDefaultsOfItsBucketAndIsValidated() {
+    ann.createBucket(r -> r.bucket("defaults").objectLockEnabledForBucket(true));
+    ann.putObjectLockConfiguration(r ->
+        r.bucket("defaults")
+            .objectLockConfiguration(lock ->
+                lock.objectLockEnabled("Enabled")
+                    .rule(rule -> rule.defaultRetention(d -> d.mode("GOVERNANCE").days(1)))));
+    var sse =
+        ServerSideEncryptionRule.builder()
+            .applyServerSideEncryptionByDefault(d -> d.sseAlgorithm("AES256"))
+            .build();
+    ann.putBucketEncryption(
+        r -> r.bucket("defaults").serverSideEncryptionConfiguration(c -> c.rules(sse)));
+    var base = "/api/v1/buckets/defaults";
+    admin("PUT", base, JsonObject.of("quota", JsonObject.of("max_bytes", 10)));
+    var upload = startRestUpload(base, "key");
+    var complete = upload.formatted("/complete");
+    var completion = completion(upload.formatted("/parts/1"));
+
+    assertThat(
+            rest.call("PUT", upload.formatted("/parts/2"), "over the quota")
+                .json()
+                .getString("code"))
+        .isEqualTo("QUOTA_EXCEEDED");
+    assertThat(
+            List.of(
+                rest.call("POST", base + "/uploads?key=a%00", null),
+                rest.call("POST", base + "/uploads?key=a", "{\"content_type\": \"a\\r\\nb: c\"}"),
+                rest.call("POST", base + "/uploads?key=a", "{\"content_type\": \"a\\n\"}"),
+                rest.call("PUT", upload.formatted("/parts/10001"), "x"),
+                rest.call("POST", complete, completion.replace("\"size\":4", "\"size\":5")),
+                rest.call(
+                    "POST",
+                    complete,
+                    JsonObject.of("size", 4, "etags", Collections.nCopies(10_000, "0".repeat(32)))
+                        .encode())))
+        .extracting(RestTestClient.Response::status)
+        .containsOnly(400);
+
+    var result = rest.call("POST", complete, completion, "If-None-Match", "*").data();
+    assertThat(rest.call("POST", complete, completion, "If-None-Match", "*").data())
+        .isEqualTo(result);
+    assertThat(ann.listObjectVersions(r -> r.bucket("defaults")).versions()).hasSize(1);
+    var stored = ann.getObjectAsBytes(r -> r.bucket("defaults").key("key"));
+    assertThat(stored.asUtf8String()).isEqualTo("part");
+    assertThat(stored.response().contentType()).isEqualTo("text/plain");
+    assertThat(stored.response().serverSideEncryptionAsString()).isEqualTo("AES256");
+    assertThat(stored.response().objectLockModeAsString()).isEqualTo("GOVERNANCE");
+  }
+
+  /// Returns the path of a new upload, with `%s` in place of a subresource.
+  private String startRestUpload(String base, String key, String... headers) {
+    var created =
+        rest.call(
+            "POST", base + "/uploads?key=" + key, "{\"content_type\": \"text/plain\"}", headers);
+    assertThat(created.data().getBoolean("expires_when_idle")).isTrue();
+    return base + "/uploads/" + created.data().getString("id") + "%s?key=" + key;
+  }
+
+  /// Stores the only part of an upload, and returns the body that completes it.
+  private String completion(String partPath, String... headers) {
+    var etag = rest.call("PUT", partPath, "part", headers).data().getString("etag");
+    return JsonObject.of("etags", List.of(etag), "size", 4).encode();
   }
 
   @Test

@@ -145,6 +145,8 @@ class DashboardIT extends DashboardFixture {
     open("buckets?bucket=photos");
     browser.type("#upload", Files.writeString(temp.resolve(name), content).toString());
     browser.awaitText("#objects", name);
+    browser.awaitText("#uploads h2", "1 file uploaded");
+    browser.driver().findElement(By.cssSelector("#uploads .btn-close")).click();
     browser.click(name);
     browser.awaitText("h1", name);
 

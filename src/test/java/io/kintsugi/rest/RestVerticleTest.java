@@ -245,6 +245,10 @@ class RestVerticleTest extends RestFixture {
         // These need an S3 server; see AdministrationDashboardIT.
         continue;
       }
+      if (template.contains("/uploads")) {
+        // See BucketAuthorizationIT and DashboardUploadAndSystemIT.
+        continue;
+      }
       if (template.startsWith("/api/v1/notifications")) {
         // These need a database.
         continue;

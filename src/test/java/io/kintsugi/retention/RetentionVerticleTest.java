@@ -56,6 +56,8 @@ class RetentionVerticleTest {
         RetentionContract.LIST_RETENTION_BUCKETS,
         _ -> Future.succeededFuture(new RetentionBuckets(buckets, List.of("no-rules"))));
     bus.handle(RetentionContract.EXPIRE_AUDIT, _ -> Future.succeededFuture(new ExpiredHistory(0)));
+    bus.handle(
+        RetentionContract.EXPIRE_IDLE_UPLOADS, _ -> Future.succeededFuture(new ExpiredHistory(0)));
     bus.handle(RetentionContract.EXPIRE_ALERTS, _ -> Future.succeededFuture(new ExpiredHistory(0)));
     bus.handle(
         RetentionContract.EXPIRE_PAGE,

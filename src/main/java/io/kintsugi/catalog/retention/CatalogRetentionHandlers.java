@@ -14,6 +14,7 @@ public final class CatalogRetentionHandlers {
 
   public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
     var policies = new RetentionPolicyRepository(databases.general());
+    var idleUploads = new IdleUploadExpirer(databases.general());
     var expirer = new ObjectExpirer(databases.general(), dispatcher.env());
     dispatcher.handle(RetentionContract.GET_RETENTION_POLICY, CHECK_FENCE, policies::get);
     dispatcher.handle(RetentionContract.PREVIEW_RETENTION_POLICY, CHECK_FENCE, policies::preview);
@@ -30,6 +31,16 @@ public final class CatalogRetentionHandlers {
                     page.items().isEmpty() || request.dryRunRules() != null
                         ? Future.succeededFuture(page)
                         : dispatcher.changeLog().awaitJournal(page)));
+    dispatcher.handle(
+        RetentionContract.EXPIRE_IDLE_UPLOADS,
+        CHECK_FENCE,
+        request ->
+            idleUploads
+                .expire(request)
+                .compose(expired ->
+                    expired.count() == 0
+                        ? Future.succeededFuture(expired)
+                        : dispatcher.changeLog().awaitJournal(expired)));
     dispatcher.handle(
         RetentionContract.CHANGE_RETENTION_POLICY,
         JOURNAL_SYNC,

@@ -15,6 +15,9 @@ public final class VersionAttributes {
   public static final String OWNER = "owner";
   public static final String ACL = "acl";
 
+  /// Marks a multipart upload that was started over REST, and is therefore aborted when it is idle.
+  public static final String REST_UPLOAD = "rest-upload";
+
   /// Followed by the key of a tag.
   public static final String TAG_PREFIX = "tag:";
 

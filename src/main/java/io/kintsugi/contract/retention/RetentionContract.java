@@ -38,6 +38,11 @@ public final class RetentionContract {
       new RpcMethod<>(
           "catalog.call.count-expired-tasks.v1", ExpireHistory.class, ExpiredHistory.class);
 
+  /// Aborts the multipart uploads of the REST API that have received no part for the given time.
+  public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_IDLE_UPLOADS =
+      new RpcMethod<>(
+          "catalog.call.expire-idle-uploads.v1", ExpireHistory.class, ExpiredHistory.class);
+
   public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_ALERTS =
       new RpcMethod<>("alert.call.expire-alerts.v1", ExpireHistory.class, ExpiredHistory.class);
   public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_AUDIT =

@@ -75,7 +75,7 @@ public final class ObjectResource {
 
   /// The names of internal buckets start with a dot. Their content is reachable only through the
   /// APIs that own it.
-  private static String requireUserBucket(RestRequest httpRequest) {
+  static String requireUserBucket(RestRequest httpRequest) {
     var bucket = httpRequest.bucket();
     if (bucket.startsWith(".")) {
       throw KintsugiException.of(FailureCode.FORBIDDEN, "Bucket " + bucket + " is internal");
@@ -83,7 +83,7 @@ public final class ObjectResource {
     return bucket;
   }
 
-  private static String requireKey(RestRequest httpRequest) {
+  static String requireKey(RestRequest httpRequest) {
     var key = ContentRequests.requireKey(httpRequest);
     if (key.getBytes(UTF_8).length > MAX_KEY_BYTES || key.indexOf('\0') >= 0) {
       var problem = "must have at most " + MAX_KEY_BYTES + " bytes and no NUL character";
@@ -176,7 +176,7 @@ public final class ObjectResource {
     var condition = ContentRequests.condition(httpRequest);
     // Pauses the body during the lookup.
     httpRequest.bodyStream();
-    return defaultEncryption(bucket)
+    return defaultEncryption(env, bucket)
         .compose(encryption ->
             ContentRequests.upload(
                 env,
@@ -198,7 +198,8 @@ public final class ObjectResource {
         .map(stored -> RestResponse.data(toJson(key, stored.info())));
   }
 
-  private Future<Optional<EncryptionRequest>> defaultEncryption(String bucket) {
+  static Future<Optional<EncryptionRequest>> defaultEncryption(
+      RuntimeEnvironment env, String bucket) {
     return env.bus()
         .request(
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS,

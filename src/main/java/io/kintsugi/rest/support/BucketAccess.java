@@ -17,6 +17,7 @@ import io.kintsugi.core.KintsugiException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Decides what the caller of one REST request may do in one bucket or tree, by grants, access
@@ -35,11 +36,19 @@ public final class BucketAccess {
   private final PolicyEvaluation evaluation = new PolicyEvaluation();
 
   private record RequestValues(
-      ConditionValues http, Map<String, List<String>> values, @Nullable Listing listing)
+      ConditionValues http,
+      Map<String, List<String>> values,
+      @Nullable Listing listing,
+      Predicate<String> checkedElsewhere)
       implements ConditionValues {
     @Override
     public List<String> get(String key) {
       return values.containsKey(key) ? values.get(key) : http.get(key);
+    }
+
+    @Override
+    public boolean isCheckedElsewhere(String key) {
+      return checkedElsewhere.test(key);
     }
   }
 
@@ -63,9 +72,21 @@ public final class BucketAccess {
       @Nullable String key,
       @Nullable String versionId,
       Map<String, List<String>> values) {
+    return toRequest(action, key, versionId, values, _ -> false);
+  }
+
+  /// Describes one of several steps.
+  ///
+  /// @param checkedElsewhere tells the condition keys whose values belong to another step
+  public AccessRequest toRequest(
+      S3Action action,
+      @Nullable String key,
+      @Nullable String versionId,
+      Map<String, List<String>> values,
+      Predicate<String> checkedElsewhere) {
     var all = new HashMap<>(values);
     all.put(ConditionKeys.VERSION_ID, ConditionValues.optional(versionId));
-    var conditions = new RequestValues(http, all, null);
+    var conditions = new RequestValues(http, all, null, checkedElsewhere);
     return new AccessRequest(
         principal, action.forVersion(versionId), bucket, key, conditions, evaluation);
   }
@@ -84,7 +105,12 @@ public final class BucketAccess {
             ConditionKeys.MAX_KEYS, List.of(Integer.toString(maxKeys)));
     var listing = new ConditionValues.Listing(prefix, requireNonNullElse(delimiter, ""), maxKeys);
     return new AccessRequest(
-        principal, action, bucket, null, new RequestValues(http, values, listing), evaluation);
+        principal,
+        action,
+        bucket,
+        null,
+        new RequestValues(http, values, listing, _ -> false),
+        evaluation);
   }
 
   /// Prepares for this many further decisions.

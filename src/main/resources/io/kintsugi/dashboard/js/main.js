@@ -3,6 +3,7 @@ import { can, onSignedIn, send, session, sessionExpired, useResource } from './a
 import { connect, connection, notifyChange, recentEvents } from './events.js';
 import { forgetKeys } from './session-keys.js';
 import { ActionButton, DialogButton, Empty, Icon, Overlays, closeDialog } from './components.js';
+import { UploadPanel } from './uploads/panel.js';
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
 import { AuditPage } from './pages/audit.js';
 import { BucketsPage } from './pages/buckets.js';
@@ -15,6 +16,7 @@ import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
 import { RetentionPage } from './pages/retention.js';
+import { SystemPage } from './pages/system.js';
 import { TasksPage } from './pages/tasks.js';
 import { UsersPage } from './pages/users.js';
 
@@ -35,6 +37,7 @@ const PAGES = [
   { name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
   { name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
   { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
+  { name: 'system', title: 'System', icon: 'gear', component: SystemPage },
 ];
 
 const canOpen = ({ permission = MONITOR }) => permission === null || can(permission);
@@ -198,7 +201,7 @@ function App() {
   if (!user) return error && html`<${Empty} icon="plug" title="Waiting for the node">${error.message}<//>`;
   return html`
     ${expired && html`<${SessionExpiredDialog} user=${user.user} />`}
-    <${Shell} user=${user} expired=${expired} /><${Overlays} />`;
+    <${Shell} user=${user} expired=${expired} /><${UploadPanel} hidden=${expired} /><${Overlays} />`;
 }
 
 render(html`<${App} />`, document.getElementById('app'));

@@ -1,57 +1,51 @@
-import { html, useRef, useState } from './lib.js';
-import { toError } from './api.js';
-import { notifyChange } from './events.js';
-import { sessionHeaders } from './session-keys.js';
-import { Icon, Progress, toast } from './components.js';
+import { html, useRef } from './lib.js';
+import { request } from './api.js';
+import { DialogButton, Field, FormDialog, Icon } from './components.js';
+import { callsOf } from './uploads/calls.js';
+import { DropZone } from './uploads/drop.js';
+import { enqueue } from './uploads/queue.js';
+import { UnfinishedUploadsButton } from './uploads/unfinished.js';
 
-/** Uses XMLHttpRequest because fetch reports no upload progress. */
-function putFile(path, file, overwrite, onProgress) {
-  return new Promise((resolve, reject) => {
-    const xhr = new XMLHttpRequest();
-    xhr.open('PUT', path);
-    xhr.responseType = 'json';
-    Object.entries(sessionHeaders()).forEach(([name, value]) => xhr.setRequestHeader(name, value));
-    xhr.setRequestHeader('Content-Type', file.type || 'application/octet-stream');
-    if (!overwrite) xhr.setRequestHeader('If-None-Match', '*');
-    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    xhr.onload = () => (xhr.status < 300 ? resolve() : reject(toError(xhr.status, xhr.response)));
-    xhr.onerror = () => reject(new Error('The connection was closed.'));
-    xhr.send(file);
-  });
-}
-
-function useUpload(bucket, prefix) {
-  const [progress, setProgress] = useState();
-  async function upload(files, overwrite) {
-    for (const file of files) {
-      const report = (fraction) => setProgress({ name: file.name, fraction });
-      report(0);
-      try {
-        await putFile(bucket.content(prefix + file.name), file, overwrite, report);
-        toast(`Uploaded ${file.name}`);
-      } catch (error) {
-        const reason = error.status === 412 ? 'It already exists; turn on "Overwrite" to replace it.' : error.message;
-        toast(`Could not upload ${file.name}. ${reason}`, 'danger');
-      }
-      notifyChange();
-    }
-    setProgress(undefined);
+/** A folder is an empty object whose key ends in a slash, as in other S3 tools. */
+async function createFolder(bucket, prefix, name) {
+  const segments = name.trim().replace(/\/$/, '').split('/');
+  if (segments.some((segment) => ['', '.', '..'].includes(segment.trim()))) {
+    throw new Error('A folder needs a name other than "." and "..".');
   }
-  return [progress, upload];
+  const key = `${prefix}${segments.join('/')}/`.toWellFormed();
+  try {
+    await request(...callsOf(bucket).write(key), undefined, { 'If-None-Match': '*' });
+  } catch (error) {
+    throw error.status === 412 ? new Error('This folder exists already.') : error;
+  }
 }
 
-/** The controls that upload into a folder. `bucket` has `name` and `isTree`. */
-export function UploadControls({ bucket, prefix }) {
-  const [progress, upload] = useUpload(bucket, prefix);
-  const picker = useRef();
-  const overwrite = useRef();
-  function onPick({ target }) {
-    upload([...target.files], overwrite.current.checked);
+const NewFolderDialog = ({ bucket, prefix }) => html`
+  <${FormDialog} title="New folder" submitLabel="Create folder" done="Folder created" onSubmit=${({ name }) => createFolder(bucket, prefix, name)}>
+    <${Field} name="name" label="Name" required help="It is created in ${bucket.name}/${prefix}" />
+  <//>`;
+
+function PickerButton({ id, style, folder, onPick, children }) {
+  const input = useRef();
+  function pick({ target }) {
+    onPick([...target.files].map((file) => ({ path: file.webkitRelativePath || file.name, file })));
     target.value = '';
   }
   return html`
-    ${progress && html`<div>Uploading ${progress.name}<${Progress} fraction=${progress.fraction} label="Upload progress" /></div>`}
-    <label class="form-check form-switch mb-0 me-2"><input class="form-check-input" type="checkbox" role="switch" ref=${overwrite} /> Overwrite</label>
-    <input id="upload" type="file" multiple hidden ref=${picker} onChange=${onPick} />
-    <button class="btn btn-primary" disabled=${!!progress} onClick=${() => picker.current.click()}><${Icon} name="upload" /> Upload</button>`;
+    <input id=${id} type="file" multiple webkitdirectory=${folder} hidden ref=${input} onChange=${pick} />
+    <button type="button" class="btn ${style}" onClick=${() => input.current.click()}>${children}</button>`;
+}
+
+/** The controls that add to a folder. While they are shown, the window accepts dropped files. `bucket` has `name` and `isTree`. */
+export function UploadControls({ bucket: { name, isTree }, prefix }) {
+  const bucket = { name, isTree };
+  const upload = (files) => enqueue(bucket, prefix, files);
+  return html`
+    <${DropZone} destination="${name}/${prefix}" onDrop=${upload} />
+    <${UnfinishedUploadsButton} bucket=${bucket} prefix=${prefix} />
+    <${DialogButton} style="btn-default" dialog=${html`<${NewFolderDialog} bucket=${bucket} prefix=${prefix} />`}>
+      <${Icon} name="folder-plus" /> New folder
+    <//>
+    <${PickerButton} id="upload-folder" style="btn-default" folder onPick=${upload}><${Icon} name="folder-symlink" /> Upload folder<//>
+    <${PickerButton} id="upload" style="btn-primary" onPick=${upload}><${Icon} name="upload" /> Upload files<//>`;
 }

@@ -1,0 +1,92 @@
+import { html } from '../../lib.js';
+import { can, useResource } from '../../api.js';
+import { notifyChange } from '../../events.js';
+import { ActionButton, Card, Detail, DialogButton, Facts, Field, FormDialog, Icon, Loaded, Status, showDialog, toast } from '../../components.js';
+import * as format from '../../format.js';
+import { createBackup, restoreBackup } from './backup-file.js';
+
+const CONFIRMATION = 'restore';
+const DOWNLOAD_START_MILLIS = 60_000;
+
+async function downloadBackup() {
+  const { file, lacksMetrics } = await createBackup();
+  const link = Object.assign(document.createElement('a'), { href: URL.createObjectURL(file), download: file.name });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), DOWNLOAD_START_MILLIS);
+  if (lacksMetrics) toast('The backup lacks the history of metrics, which is unavailable or too large.', 'warning');
+  else toast(`Backup created (${format.bytes(file.size)})`);
+}
+
+function ConfirmRestoreDialog({ file, report }) {
+  async function restore({ confirmation }) {
+    if (confirmation !== CONFIRMATION) throw new Error(`Type ${CONFIRMATION} to confirm.`);
+    const { lacksMetrics } = await restoreBackup(file, false).catch((cause) => {
+      throw new Error(`${cause.message} A part of the backup may have been restored; it is safe to try again.`, { cause });
+    });
+    notifyChange();
+    toast(lacksMetrics ? 'Backup restored, except for its metrics' : 'Backup restored', lacksMetrics ? 'warning' : 'success');
+  }
+  const policies = report.changed_policies;
+  return html`
+    <${FormDialog} title="Restore this backup?" submitLabel="Restore" danger onSubmit=${restore}>
+      <p class="full">The backup of <strong>${new Date(report.created_at).toLocaleString()}</strong> is intact. Restoring it cannot be undone:</p>
+      <ul class="full system-consequences">
+        <li><strong>Alerts, rules, silences and channels are replaced.</strong> Those made since are deleted, and queued notifications are dropped.</li>
+        ${policies.length
+          ? html`<li><strong>These policies go back to their saved state:</strong> ${policies.join(', ')}.</li>`
+          : html`<li>No policy changes; none differs from the backup.</li>`}
+        <li>Missing users, keys, tokens, audit entries and metrics are added. No credential is removed, and none that was revoked returns.</li>
+        <li>Objects are not in a backup, so deleted ones do not return.</li>
+      </ul>
+      ${policies.some((name) => name.startsWith('retention')) && html`
+        <p class="full alert alert-danger">A restored retention rule deletes the objects that it selects, from the next hourly sweep on.</p>`}
+      ${report.skipped_schemas.length > 0 && html`
+        <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}
+      <${Field} name="confirmation" label=${html`Type <code>${CONFIRMATION}</code> to confirm`} required />
+    <//>`;
+}
+
+function ChooseBackupDialog() {
+  async function check({ file }) {
+    const report = await restoreBackup(file, true);
+    showDialog(html`<${ConfirmRestoreDialog} file=${file} report=${report} />`);
+  }
+  return html`
+    <${FormDialog} title="Restore a backup" submitLabel="Check the file" onSubmit=${check}>
+      <${Field} type="file" name="file" label="Backup file" required help="Nothing changes yet. You will first see what a restore would do." />
+    <//>`;
+}
+
+const BackupCard = () => html`
+  <${Card} title="Settings and history" id="backup">
+    <div class="card-body">
+      <p class="mb-0">
+        A backup holds users, keys, policies, alerts, the audit log and metrics, but <strong>no objects</strong>. It undoes mistakes, and
+        keeps the history that the origins do not hold. It is encrypted with the cluster key and fits only this store.
+      </p>
+    </div>
+    ${can('admin') && html`
+      <footer>
+        <${ActionButton} style="btn-primary" action=${downloadBackup}><${Icon} name="download" /> Download a backup<//>
+        <${DialogButton} style="btn-default" dialog=${html`<${ChooseBackupDialog} />`}>Restore a backup<//>
+      </footer>`}
+  <//>`;
+
+function ClusterKeyCard() {
+  const clusterKey = useResource('/admin/cluster-key', ['system']);
+  return html`
+    <${Card} title="Cluster key" id="cluster-key">
+      <${Loaded} resource=${clusterKey}>
+        ${(key) => html`
+          <${Facts} items=${[
+            ['Copy', html`
+              <${Status} tone=${key.copy_confirmed ? 'success' : 'warning'}>${key.copy_confirmed ? 'Confirmed' : 'Not confirmed'}<//>
+              <${Detail}>Without the key, neither the store nor a backup can be recovered.<//>`],
+            ['File', html`<code>${key.file}</code> on ${key.node}`],
+            ['Key ID', html`<code>${key.key_id}</code>`],
+          ]} />`}
+      <//>
+    <//>`;
+}
+
+export const BackupTab = () => html`<${BackupCard} /><${ClusterKeyCard} />`;
