@@ -46,10 +46,20 @@ paths:
       x-permission: data:read
       parameters:
         - {name: key, in: query, required: true, description: Object key, schema: {type: string}}
+        - $ref: "#/components/parameters/VersionId"
+        - $ref: "#/components/parameters/PreviewType"
         - $ref: "#/components/parameters/LinkKey"
+        - name: Range
+          in: header
+          description: "A single range: bytes=first-last, bytes=first- or bytes=-suffix"
+          schema: {type: string}
       responses:
         "200":
           description: The content
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+        "206":
+          description: The requested range
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
     put:
@@ -74,10 +84,13 @@ paths:
     delete:
       operationId: deleteObject
       summary: Delete an object, or add a delete marker if the bucket keeps versions
+      description: With version_id, that version or delete marker is removed permanently.
       tags: [objects]
       x-permission: data:write
       parameters:
         - {name: key, in: query, required: true, description: Object key, schema: {type: string}}
+        - $ref: "#/components/parameters/VersionId"
+        - $ref: "#/components/parameters/BypassGovernance"
         - {name: If-Match, in: header, description: Required ETag, schema: {type: string}}
       responses:
         "200":
@@ -100,6 +113,7 @@ paths:
       x-permission: data:read
       parameters:
         - {name: key, in: query, required: true, description: Object key, schema: {type: string}}
+        - $ref: "#/components/parameters/VersionId"
         - name: start
           in: query
           description: The first segment; the next value of the previous page
@@ -107,8 +121,205 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/ShardMap"}}
 
+  /api/v1/buckets/{name}/delete:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    post:
+      operationId: deleteObjects
+      summary: Delete up to 100 objects or versions
+      description: >-
+        Each key is authorized by itself. A key that does not exist counts as deleted.
+      tags: [objects]
+      x-permission: data:write
+      parameters:
+        - $ref: "#/components/parameters/BypassGovernance"
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/ObjectDeletion"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/DeletionResult"}}
+
+  /api/v1/trees/{name}/delete:
+    parameters:
+      - {name: name, in: path, required: true, description: Tree name, schema: {type: string}}
+    post:
+      operationId: deleteTreeFiles
+      summary: Delete up to 100 files
+      description: >-
+        Each key is authorized by itself. A key that does not exist counts as deleted.
+      tags: [trees]
+      x-permission: data:write
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/TreeFileDeletion"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/DeletionResult"}}
+
+  /api/v1/buckets/{name}/rights:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: getBucketRights
+      summary: Get what the caller may do in a folder or with an object
+      description: >-
+        This is a hint for a user interface. Conditions on the content of a request are not
+        considered.
+      tags: [objects]
+      x-permission: data:read
+      parameters:
+        - name: prefix
+          in: query
+          description: The prefix of a listing; actions on objects are about its folder
+          schema: {type: string}
+        - name: key
+          in: query
+          description: One key, instead of a prefix
+          schema: {type: string}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/CallerRights"}}
+
+  /api/v1/trees/{name}/rights:
+    parameters:
+      - {name: name, in: path, required: true, description: Tree name, schema: {type: string}}
+    get:
+      operationId: getTreeRights
+      summary: Get what the caller may do in a folder or with a file
+      description: >-
+        This is a hint for a user interface. Conditions on the content of a request are not
+        considered.
+      tags: [trees]
+      x-permission: data:read
+      parameters:
+        - name: prefix
+          in: query
+          description: The prefix of a listing; actions on objects are about its folder
+          schema: {type: string}
+        - name: key
+          in: query
+          description: One key, instead of a prefix
+          schema: {type: string}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/CallerRights"}}
+
+  /api/v1/session/buckets:
+    get:
+      operationId: listOwnBuckets
+      summary: List the buckets and trees in which the caller may list or write
+      tags: [objects]
+      x-permission: authenticated
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OwnBuckets"}}
+
 components:
+  parameters:
+    VersionId:
+      name: version_id
+      in: query
+      description: A version instead of the current one; null is the one written without versioning
+      schema: {$ref: "#/components/schemas/VersionId"}
+    BypassGovernance:
+      name: bypass_governance
+      in: query
+      description: Overrides a governance retention; needs s3:BypassGovernanceRetention
+      schema: {type: boolean}
+    PreviewType:
+      name: as
+      in: query
+      description: The type to send, for a player or a PDF viewer. Only a PDF is not an attachment.
+      schema:
+        type: string
+        enum:
+          [application/pdf, audio/aac, audio/flac, audio/mp4, audio/mpeg, audio/ogg, audio/wav,
+           audio/webm, video/mp4, video/ogg, video/quicktime, video/webm]
   schemas:
+    VersionId: {type: string, pattern: "^[!-~]{1,1024}$"}
+
+    ObjectDeletion:
+      type: object
+      properties:
+        objects:
+          type: array
+          minItems: 1
+          maxItems: 100
+          items:
+            type: object
+            properties:
+              key: {type: string, minLength: 1}
+              version_id: {$ref: "#/components/schemas/VersionId"}
+            required: [key]
+            additionalProperties: false
+      required: [objects]
+      additionalProperties: false
+
+    TreeFileDeletion:
+      type: object
+      properties:
+        objects:
+          type: array
+          minItems: 1
+          maxItems: 100
+          items:
+            type: object
+            properties:
+              key: {type: string, minLength: 1}
+            required: [key]
+            additionalProperties: false
+      required: [objects]
+      additionalProperties: false
+
+    DeletionResult:
+      type: object
+      properties:
+        deleted: {type: integer}
+        refused:
+          type: array
+          items:
+            type: object
+            properties:
+              key: {type: string}
+              version_id: {type: [string, "null"]}
+              code: {type: string}
+              message: {type: string}
+            required: [key, version_id, code, message]
+            additionalProperties: false
+      required: [deleted, refused]
+      additionalProperties: false
+
+    CallerRights:
+      type: object
+      properties:
+        actions:
+          type: array
+          description: The allowed actions that the REST API uses, such as s3:PutObject
+          items: {type: string}
+        prefixes:
+          type: array
+          description: What the caller may list instead, if s3:ListBucket is not among the actions
+          items: {type: string}
+        may_configure: {type: boolean, description: Whether the caller may change some setting}
+        versioning: {type: [string, "null"], description: "Enabled, Suspended, or null if never set"}
+        object_lock: {type: boolean}
+      required: [actions, prefixes, may_configure, versioning, object_lock]
+      additionalProperties: false
+
+    OwnBuckets:
+      type: object
+      properties:
+        buckets:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              tree: {type: boolean}
+              created_at: {type: string, format: date-time}
+            required: [name, tree, created_at]
+            additionalProperties: false
+      required: [buckets]
+      additionalProperties: false
+
     ObjectSummary:
       type: object
       properties:
@@ -171,6 +382,6 @@ components:
         last_verified:
           type: [string, "null"]
           format: date-time
-          description: When a deep scan or a heal last read the shard in full
+          description: When this check, a deep scan or a heal last read the shard in full
       required: [index, origin, status, detail, last_verified]
       additionalProperties: false

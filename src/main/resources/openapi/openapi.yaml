@@ -34,6 +34,8 @@ x-includes:
   - buckets.yaml
   - notifications.yaml
   - objects.yaml
+  - versions.yaml
+  - sharing.yaml
   - origins.yaml
   - pool.yaml
   - gc.yaml

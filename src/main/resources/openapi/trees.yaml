@@ -170,6 +170,7 @@ paths:
       x-permission: data:read
       parameters:
         - {name: key, in: query, required: true, description: File key, schema: {type: string}}
+        - $ref: "#/components/parameters/PreviewType"
         - $ref: "#/components/parameters/LinkKey"
         - name: Range
           in: header

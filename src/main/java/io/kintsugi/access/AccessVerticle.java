@@ -17,6 +17,7 @@ import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.OidcSettings;
+import io.kintsugi.contract.access.ShareLinkContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -122,6 +123,9 @@ public final class AccessVerticle extends VerticleBase {
               request -> Future.succeededFuture(sessionCodec.issue(request)));
           bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
           bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
+          var shareLinks = new ShareLinkHandler(sealed, sessionCodec, resolver, logins);
+          bus.handle(ShareLinkContract.ISSUE_SHARE_LINK, shareLinks::issue);
+          bus.handle(ShareLinkContract.OPEN_SHARE_LINK, shareLinks::open);
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
           bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
           handleLogins(

@@ -55,6 +55,18 @@ final class RestBucketPolicyCheck {
     var access = request.access();
     switch (operation.id()) {
       case "listObjects", "listTreeFiles" -> requireListing(request, S3Action.LIST_BUCKET);
+      case "listObjectVersions" -> requireListing(request, S3Action.LIST_BUCKET_VERSIONS);
+      case "shareObject", "shareTreeFile" -> requireOnObject(S3Action.GET_OBJECT, request, false);
+      // The handlers decide, because the actions or their conditions depend on the body or object.
+      case "getBucketRights",
+          "getTreeRights",
+          "deleteObjects",
+          "deleteTreeFiles",
+          "restoreObjectVersion",
+          "putObjectTags",
+          "putObjectRetention",
+          "deleteObjectRetention",
+          "putObjectLegalHold" -> {}
       case "listBlocks", "countBlocks" ->
           access.require(access.toRequest(S3Action.LIST_BUCKET, null, null));
       case "listUploads", "listTreeUploads" ->

@@ -1,6 +1,7 @@
 package io.kintsugi.rest;
 
 import static io.kintsugi.rest.support.RestRequest.BODY_LIMIT_KEY;
+import static io.kintsugi.rest.support.RestRequest.MONITORED_KEY;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.FailureCode;
@@ -78,7 +79,6 @@ final class RestRequestPipeline {
 
   private static final int MAX_FILE_TRANSFERS = 256;
 
-  private static final String MONITORED_KEY = "monitored";
   private static final String CHECKED_AT_KEY = "access.nanos";
 
   private static final ErrorResponse BADLY_ENCODED =
@@ -483,8 +483,8 @@ final class RestRequestPipeline {
         sendBody(context, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);
       }
       case RestResponse.Stream(_, var window, var headers) -> {
-        headers.forEach(response::putHeader);
         response.putHeader(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
+        headers.forEach(response::putHeader);
         response.putHeader("Cache-Control", "no-store");
         // A truncated response must not appear complete.
         ResponseBodyWriter.transfer(window, response)

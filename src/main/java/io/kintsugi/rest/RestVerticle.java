@@ -19,6 +19,7 @@ import io.kintsugi.rest.resource.AlertRuleResource;
 import io.kintsugi.rest.resource.BackupResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
+import io.kintsugi.rest.resource.CallerRightsResource;
 import io.kintsugi.rest.resource.CapacityResource;
 import io.kintsugi.rest.resource.CatalogResource;
 import io.kintsugi.rest.resource.ClusterResource;
@@ -31,7 +32,9 @@ import io.kintsugi.rest.resource.LoginResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
 import io.kintsugi.rest.resource.NotificationResource;
+import io.kintsugi.rest.resource.ObjectDeletionResource;
 import io.kintsugi.rest.resource.ObjectResource;
+import io.kintsugi.rest.resource.ObjectVersionResource;
 import io.kintsugi.rest.resource.OriginRegistryResource;
 import io.kintsugi.rest.resource.OriginResource;
 import io.kintsugi.rest.resource.PolicyResource;
@@ -40,6 +43,7 @@ import io.kintsugi.rest.resource.S3EndpointResource;
 import io.kintsugi.rest.resource.ScanResource;
 import io.kintsugi.rest.resource.SeriesResource;
 import io.kintsugi.rest.resource.SessionResource;
+import io.kintsugi.rest.resource.ShareLinkResource;
 import io.kintsugi.rest.resource.StaticPageResource;
 import io.kintsugi.rest.resource.SystemResource;
 import io.kintsugi.rest.resource.TaskResource;
@@ -78,6 +82,9 @@ public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
   private static final int DEFAULT_PORT = 9_000;
 
+  /// Fits two keys of 1,024 bytes that are escaped completely, or a share link to one.
+  private static final int MAX_REQUEST_LINE_BYTES = 12 * 1_024;
+
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
@@ -112,6 +119,8 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new CapacityResource(env).routes());
     routes.addAll(new ObjectResource(env).routes());
+    routes.addAll(new ObjectVersionResource(env).routes());
+    routes.addAll(new ObjectDeletionResource(env).routes());
     routes.addAll(new TreeResource(env).routes());
     routes.addAll(new TreeMaintenanceResource(env).routes());
     routes.addAll(new TreeContentResource(env).routes());
@@ -182,6 +191,7 @@ public final class RestVerticle extends VerticleBase {
     var options =
         EventGateway.configure(new HttpServerOptions())
             .setMetricsName("rest")
+            .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
             .setHandle100ContinueAutomatically(true);
     var connections =
         ConnectionLimiter.monitored(
@@ -195,6 +205,8 @@ public final class RestVerticle extends VerticleBase {
     var sessions = new SessionResource(authenticator, version);
     routes.addAll(sessions.routes());
     routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
+    routes.addAll(new CallerRightsResource(env, authenticator.proxies()).routes());
+    routes.addAll(new ShareLinkResource(env, authenticator).routes());
     routes.addAll(events.routes());
     var router = router(env, pipeline, contract, routes);
     events.start(router);

@@ -52,6 +52,8 @@ class AllCommandsTest {
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
               + "|/api/v1/s3-endpoint|/api/v1/import-sources/buckets"
               + "|/api/v1/login.*"
+              + "|/api/v1/(buckets|trees)/[^/]+/(versions|object(/.*)?|delete|rights|share)"
+              + "|/api/v1/shared|/api/v1/session/buckets"
               + "|/admin/heal/backlog");
 
   private static final String RESPONSE =

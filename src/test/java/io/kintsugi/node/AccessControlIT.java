@@ -89,11 +89,13 @@ class AccessControlIT {
           "DELETE /api/v1/session",
           "GET /api/v1/login");
 
-  /// These check a password or the identity provider's response instead; see [LoginIT].
+  /// These check a password, the identity provider's response or a share link instead; see
+  /// [LoginIT] and [ObjectBrowserIT].
   private static final Set<String> LOGIN_OPERATIONS =
       Set.of(
           "POST /api/v1/login/password",
           "PUT /api/v1/login/password",
+          "GET /api/v1/shared",
           "POST /api/v1/login/oidc",
           "POST /api/v1/login/oidc/callback");
 
@@ -102,6 +104,8 @@ class AccessControlIT {
       Set.of(
           "POST /compute",
           "POST /api/v1/session",
+          "POST /api/v1/buckets/{name}/share",
+          "POST /api/v1/trees/{name}/share",
           "POST /api/v1/monitoring/rules/dry-run",
           "POST /api/v1/pool/plan");
 
@@ -258,6 +262,10 @@ class AccessControlIT {
     var token = writer.getString("token");
     assertThat(call("PUT", file, content, token).status()).isBetween(200, 201);
     assertThat(call("GET", file, null, token).response().body()).isEqualTo(content);
+    var share = "/api/v1/trees/photos/share?key=by-rest";
+    var link = call("POST", share, "{\"expires_in\":\"1h\"}", token).data().getString("path");
+    secrets.add(link.substring(link.indexOf('=') + 1));
+    assertThat(status("GET", link, null)).isEqualTo(200);
     assertThat(status("GET", "/api/v1/blocks", token)).isEqualTo(403);
     assertThat(status("GET", "/api/v1/trees", token)).isEqualTo(403);
     assertThat(status("GET", "/api/v1/buckets/private/content?key=file", token)).isEqualTo(403);

@@ -253,9 +253,10 @@ class RestVerticleTest extends RestFixture {
         // These need a database.
         continue;
       }
-      if (template.matches(".*/(objects|shards|events)")
+      if (template.matches(".*/(objects|shards|events|versions|object|delete|rights|shared?)")
+          || template.matches(".*/object/.*|/api/v1/session/buckets")
           || operation.equals("POST /api/v1/session")) {
-        // See DashboardIT and EventGatewayTest.
+        // See DashboardIT, ObjectBrowserIT and EventGatewayTest.
         continue;
       }
       var path =

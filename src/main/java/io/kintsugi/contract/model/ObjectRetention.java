@@ -1,5 +1,6 @@
 package io.kintsugi.contract.model;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
@@ -28,6 +29,11 @@ public record ObjectRetention(Mode mode, Instant until) {
         : new ObjectRetention(
             Mode.valueOf(mode),
             Instant.parse(Objects.requireNonNull(attributes.get(VersionAttributes.RETAIN_UNTIL))));
+  }
+
+  /// Returns the value of the condition key for the remaining days, which rounds up.
+  public static long daysBetween(Instant now, Instant until) {
+    return Math.ceilDiv(Duration.between(now, until).toSeconds(), Duration.ofDays(1).toSeconds());
   }
 
   public Map<String, String> toAttributes() {

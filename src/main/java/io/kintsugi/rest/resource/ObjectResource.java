@@ -2,6 +2,7 @@ package io.kintsugi.rest.resource;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.InspectSegment;
@@ -39,7 +40,6 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.DownloadWindow;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.net.URLEncoder;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -48,8 +48,8 @@ import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to list, download, upload and delete the current version of objects, and to show
-/// the state of their shards.
+/// REST endpoints to list, download, upload and delete objects, and to show the state of their
+/// shards.
 public final class ObjectResource {
   private static final String CONTENT = "/api/v1/buckets/{name}/content";
   private static final int MAX_KEY_BYTES = 1_024;
@@ -68,7 +68,7 @@ public final class ObjectResource {
     return List.of(
         RestRoute.get("/api/v1/buckets/{name}/objects", this::list),
         RestRoute.get("/api/v1/buckets/{name}/shards", this::shardMap),
-        RestRoute.get(CONTENT, this::download),
+        RestRoute.get(CONTENT, request -> download(request, requireVersion(request), null)),
         RestRoute.put(CONTENT, this::upload).withObjectBody(),
         RestRoute.delete(CONTENT, this::delete));
   }
@@ -90,6 +90,13 @@ public final class ObjectResource {
       throw KintsugiException.of(FailureCode.VALIDATION_ERROR, "key " + problem, "key", problem);
     }
     return key;
+  }
+
+  /// Returns the version that the request names, by default the current one.
+  static HeadObject requireVersion(RestRequest httpRequest) {
+    var versionId = httpRequest.query(query -> Optional.ofNullable(query.text("version_id")));
+    return new HeadObject(
+        requireUserBucket(httpRequest), requireKey(httpRequest), versionId.orElse(null));
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
@@ -118,7 +125,7 @@ public final class ObjectResource {
         });
   }
 
-  private static JsonObject toJson(String key, long sizeBytes, String etag, Instant modified) {
+  static JsonObject toJson(String key, long sizeBytes, String etag, Instant modified) {
     return new JsonObject()
         .put("key", key)
         .put("size", sizeBytes)
@@ -126,47 +133,65 @@ public final class ObjectResource {
         .put("modified", ResponseEnvelope.time(modified));
   }
 
-  private static JsonObject toJson(String key, ObjectInfo info) {
+  static JsonObject toJson(String key, ObjectInfo info) {
     return toJson(key, info.sizeBytes(), info.etag(), info.created());
   }
 
-  private Future<RestResponse> download(RestRequest httpRequest) {
-    var bucket = requireUserBucket(httpRequest);
-    var key = requireKey(httpRequest);
-    if (httpRequest.isHead()) {
-      return env.bus()
-          .request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket, key, null))
-          .map(head -> {
-            DataKey.verifyCustomerKey(null, bucket, key, head.info().headers());
-            return new RestResponse.Bytes(RestResponse.OK, null, headers(key, head.info()));
-          });
+  /// Streams a version that the caller has been authorized to read.
+  ///
+  /// @param contentId the internal id that the version must have, or null for any
+  Future<RestResponse> download(
+      RestRequest httpRequest, HeadObject object, @Nullable String contentId) {
+    if (!httpRequest.isHead()) {
+      return ContentDownloads.open(
+          httpRequest, range -> openRange(httpRequest, object, contentId, range));
     }
+    return env.bus()
+        .request(CatalogContract.HEAD_OBJECT, object)
+        .map(head -> {
+          requireContent(contentId, head.versionId());
+          DataKey.verifyCustomerKey(null, object.bucket(), object.key(), head.info().headers());
+          return new RestResponse.Bytes(
+              RestResponse.OK, null, headers(httpRequest, object, head.info()));
+        });
+  }
+
+  private Future<RestResponse.Stream> openRange(
+      RestRequest httpRequest, HeadObject object, @Nullable String contentId, ByteRange range) {
     var window = new DownloadWindow(env, httpRequest.http().connection(), httpRequest.caller());
     var bytes = window.source();
     return env.bus()
         .request(
             ObjectContract.GET_OBJECT,
             new GetObject(
-                bucket, key, null, ByteRange.ALL, bytes.ticket(), null, httpRequest.caller()))
-        .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
-        .map(opened ->
-            new RestResponse.Stream(RestResponse.OK, window, headers(key, opened.info())));
+                object.bucket(),
+                object.key(),
+                object.versionId(),
+                range,
+                bytes.ticket(),
+                null,
+                httpRequest.caller()))
+        .map(opened -> {
+          requireContent(contentId, opened.versionId());
+          return ContentDownloads.toResponse(
+              window,
+              headers(httpRequest, object, opened.info()),
+              range,
+              new ByteRange.Slice(opened.offset(), opened.lengthBytes()));
+        })
+        .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)));
   }
 
-  /// The stored content type and headers are not used. Content that a browser rendered here would
-  /// run with the viewer's session.
-  private static Map<String, String> headers(String key, ObjectInfo info) {
-    var fileName =
-        URLEncoder.encode(key.substring(key.lastIndexOf('/') + 1), UTF_8)
-            .replace("+", "%20")
-            .replace("*", "%2A");
-    return Map.of(
-        "Content-Length",
-        Long.toString(info.sizeBytes()),
-        "ETag",
-        '"' + info.etag() + '"',
-        "Content-Disposition",
-        "attachment; filename*=UTF-8''" + fileName);
+  private static void requireContent(@Nullable String expectedId, String foundId) {
+    if (expectedId != null && !expectedId.equals(foundId)) {
+      throw KintsugiException.of(
+          FailureCode.NOT_FOUND, "The object has been replaced", FailureReason.VERSION);
+    }
+  }
+
+  private static Map<String, String> headers(
+      RestRequest httpRequest, HeadObject object, ObjectInfo info) {
+    return ContentDownloads.headers(httpRequest, object.key(), info.etag(), info.sizeBytes());
   }
 
   private Future<RestResponse> upload(RestRequest httpRequest) {
@@ -210,11 +235,19 @@ public final class ObjectResource {
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
-    var bucket = requireUserBucket(httpRequest);
-    var key = requireKey(httpRequest);
-    var keys = List.of(new DeleteKey(key, null, ContentRequests.condition(httpRequest)));
+    var object = requireVersion(httpRequest);
+    var key = object.key();
+    boolean bypass = ObjectDeletionResource.asksForBypass(httpRequest);
+    if (bypass) {
+      var access = httpRequest.access();
+      access.require(
+          access.toRequest(S3Action.BYPASS_GOVERNANCE_RETENTION, key, object.versionId()));
+    }
+    var keys =
+        List.of(
+            new DeleteKey(key, object.versionId(), ContentRequests.condition(httpRequest), bypass));
     return env.bus()
-        .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, keys))
+        .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(object.bucket(), keys))
         .map(result -> {
           var outcome = result.keys().getFirst();
           var code = outcome.failedCode();
@@ -223,14 +256,15 @@ public final class ObjectResource {
             var failure = FailureCode.valueOf(code);
             throw KintsugiException.of(
                 failure == FailureCode.NOT_FOUND ? FailureCode.PRECONDITION_FAILED : failure,
-                "Cannot delete " + key + ": it does not match the condition of the request");
+                "Cannot delete " + key + ": " + ObjectDeletionResource.explain(failure));
           }
           return RestResponse.data(JsonObject.of("key", key, "deleted", outcome.existed()));
         });
   }
 
   private Future<RestResponse> shardMap(RestRequest httpRequest) {
-    var request = new FindObject(requireUserBucket(httpRequest), requireKey(httpRequest), null);
+    var version = requireVersion(httpRequest);
+    var request = new FindObject(version.bucket(), version.key(), version.versionId());
     int first = httpRequest.query(query -> query.requiredInt("start"));
     return env.bus()
         .request(CatalogContract.FIND_OBJECT, request)
@@ -296,12 +330,18 @@ public final class ObjectResource {
                     "shards",
                     result.shards().stream()
                         .map(shard ->
-                            toJson(shard, deep).put("last_verified", lastVerified(shard, history)))
+                            toJson(shard, deep)
+                                .put("last_verified", lastVerified(shard, deep, history)))
                         .toList())
                 .put("repairs", history.repairs().stream().map(ObjectResource::toJson).toList()));
   }
 
-  private static @Nullable String lastVerified(InspectedShard shard, SegmentHistory history) {
+  /// A deep check that finds a shard intact is itself its latest verification.
+  private @Nullable String lastVerified(
+      InspectedShard shard, boolean deep, SegmentHistory history) {
+    if (deep && shard.status() == ShardStatus.HEALTHY) {
+      return ResponseEnvelope.time(env.clock().instant());
+    }
     return history.verifications().stream()
         .filter(
             entry -> entry.index() == shard.index() && entry.originId().equals(shard.originId()))

@@ -28,17 +28,11 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to download, upload and delete files in trees, and to list changes that have not
 /// reached every origin.
 public final class TreeContentResource {
-  private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
-  private static final int PARTIAL_CONTENT = 206;
-
   private final RuntimeEnvironment env;
 
   public TreeContentResource(RuntimeEnvironment env) {
@@ -54,22 +48,28 @@ public final class TreeContentResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    var name = httpRequest.bucket();
-    var key = requireKey(httpRequest);
+    return download(httpRequest, httpRequest.bucket(), requireKey(httpRequest));
+  }
+
+  /// Streams a file that the caller has been authorized to read.
+  Future<RestResponse> download(RestRequest httpRequest, String name, String key) {
     if (httpRequest.isHead()) {
       return env.bus()
           .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
           .map(found -> {
             httpRequest.requireLinkTarget(found.entry(), found.asOf() != null);
-            var headers = headers(found.entry(), found.unreachable());
-            headers.put("Content-Length", Long.toString(found.entry().fingerprint().sizeBytes()));
+            var headers = headers(httpRequest, found.entry(), found.unreachable());
             if (found.asOf() != null) {
               headers.put("X-Kintsugi-As-Of", ResponseEnvelope.time(found.asOf()));
             }
             return new RestResponse.Bytes(RestResponse.OK, null, headers);
           });
     }
-    var range = parseRange(httpRequest.header("Range"));
+    return ContentDownloads.open(httpRequest, range -> openRange(httpRequest, name, key, range));
+  }
+
+  private Future<RestResponse.Stream> openRange(
+      RestRequest httpRequest, String name, String key, ByteRange range) {
     var window = new DownloadWindow(env, httpRequest.http().connection(), httpRequest.caller());
     var bytes = window.source();
     return env.bus()
@@ -82,47 +82,21 @@ public final class TreeContentResource {
         })
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
         .map(opened -> {
-          var headers = headers(opened.entry(), opened.unreachable());
+          var headers = headers(httpRequest, opened.entry(), opened.unreachable());
           headers.put("X-Kintsugi-Served-From", opened.servedFrom());
           if (opened.asOf() != null) {
             headers.put("X-Kintsugi-Cached-At", ResponseEnvelope.time(opened.asOf()));
           }
-          headers.put("Content-Length", Long.toString(opened.lengthBytes()));
-          if (range.hasBounds()) {
-            long last = opened.offset() + opened.lengthBytes() - 1;
-            headers.put(
-                "Content-Range",
-                "bytes "
-                    + opened.offset()
-                    + "-"
-                    + last
-                    + "/"
-                    + opened.entry().fingerprint().sizeBytes());
-          }
-          return new RestResponse.Stream(
-              range.hasBounds() ? PARTIAL_CONTENT : RestResponse.OK, window, headers);
+          return ContentDownloads.toResponse(
+              window, headers, range, new ByteRange.Slice(opened.offset(), opened.lengthBytes()));
         });
   }
 
-  /// Parses a single byte range. Any other header selects the whole file, as HTTP permits.
-  private static ByteRange parseRange(@Nullable String header) {
-    var match = header == null ? null : RANGE.matcher(header.strip());
-    if (match == null || !match.matches()) {
-      return ByteRange.ALL;
-    }
-    var first = number(match.group(1));
-    var last = number(match.group(2));
-    return first == null ? new ByteRange(null, null, last) : new ByteRange(first, last, null);
-  }
-
-  private static @Nullable Long number(String digits) {
-    return digits.isEmpty() ? null : (Long) Long.parseLong(digits);
-  }
-
-  private static Map<String, String> headers(Entry entry, List<UnreachableOrigin> unreachable) {
-    var headers = new TreeMap<String, String>();
-    headers.put("ETag", '"' + entry.etag() + '"');
-    headers.put("Accept-Ranges", "bytes");
+  private static Map<String, String> headers(
+      RestRequest httpRequest, Entry entry, List<UnreachableOrigin> unreachable) {
+    var headers =
+        ContentDownloads.headers(
+            httpRequest, entry.key(), entry.etag(), entry.fingerprint().sizeBytes());
     headers.put("X-Kintsugi-Modified", ResponseEnvelope.time(entry.fingerprint().modified()));
     headers.put("X-Kintsugi-Complete", Boolean.toString(unreachable.isEmpty()));
     if (!unreachable.isEmpty()) {

@@ -9,6 +9,10 @@ public final class BrowserIsolationHeaders {
   /// The dashboard and the API viewer replace this header with their own policy.
   public static final String CONTENT_SECURITY_POLICY = "Content-Security-Policy";
 
+  /// The policy of a PDF document that the dashboard shows in a frame.
+  public static final String FRAMED_DOCUMENT_POLICY =
+      "sandbox; default-src 'none'; frame-ancestors 'self'";
+
   private BrowserIsolationHeaders() {}
 
   public static void addTo(HttpServerResponse response) {

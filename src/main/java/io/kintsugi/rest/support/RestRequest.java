@@ -9,6 +9,7 @@ import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.rest.json.JsonBodyParser;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.openapi.ApiOperation;
+import io.kintsugi.web.connection.MonitoredRequest;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.buffer.Buffer;
@@ -33,6 +34,9 @@ public final class RestRequest {
 
   /// The key under which the routing context of a data route holds its [BucketAccess].
   public static final String ACCESS_KEY = "access";
+
+  /// The key under which the routing context holds the [MonitoredRequest].
+  public static final String MONITORED_KEY = "monitored";
 
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
@@ -225,6 +229,12 @@ public final class RestRequest {
 
   public boolean isHead() {
     return context != null && context.request().method().equals(HttpMethod.HEAD);
+  }
+
+  /// Gives a public operation that has checked a credential itself the time limits of an
+  /// authenticated request.
+  public void onAuthorized() {
+    requireNonNull(requireNonNull(context).<MonitoredRequest>get(MONITORED_KEY)).onAuthenticated();
   }
 
   /// Sets the implementation of [#requireStillAuthorized].

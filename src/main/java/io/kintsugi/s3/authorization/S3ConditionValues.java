@@ -6,13 +6,13 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.authorization.ConditionKeys;
 import io.kintsugi.authorization.ConditionValues;
 import io.kintsugi.authorization.S3Action;
+import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.s3.auth.S3Authorizer.RequiredAccess;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.web.auth.HttpConditionValues;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -201,9 +201,7 @@ record S3ConditionValues(
     return Optional.ofNullable(lock().retainUntil()).map(HttpHeaderFormat::parseIsoTime);
   }
 
-  /// Rounds up.
   private String daysUntil(Instant time) {
-    long seconds = Duration.between(http.now(), time).toSeconds();
-    return Long.toString(Math.ceilDiv(seconds, Duration.ofDays(1).toSeconds()));
+    return Long.toString(ObjectRetention.daysBetween(http.now(), time));
   }
 }

@@ -1,24 +1,20 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.contract.model.TagRules;
 import io.kintsugi.core.Pure;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 
 /// Parses, validates and writes the tags of objects and buckets.
 @Pure
 public final class TagSet {
   public static final String HEADER = "x-amz-tagging";
   public static final String ROOT = "Tagging";
-  public static final int MAX_OBJECT_TAGS = 10;
+  public static final int MAX_OBJECT_TAGS = TagRules.MAX_OBJECT_TAGS;
   public static final int MAX_BUCKET_TAGS = 50;
-
-  private static final int MAX_KEY_CHARS = 128;
-  private static final int MAX_VALUE_CHARS = 256;
-  private static final Pattern ALLOWED = Pattern.compile("[\\p{L}\\p{M}\\p{Z}\\p{N}_.:/=+@-]*");
 
   private TagSet() {}
 
@@ -96,20 +92,10 @@ public final class TagSet {
   }
 
   private static Map<String, String> validate(Map<String, String> tags, int maxTags) {
-    if (tags.size() > maxTags) {
-      throw invalidTag("At most " + maxTags + " tags are allowed.");
+    var violation = TagRules.findViolation(tags, maxTags);
+    if (violation.isPresent()) {
+      throw invalidTag(violation.get());
     }
-    tags.forEach((key, value) -> {
-      if (key.isEmpty() || key.length() > MAX_KEY_CHARS || value.length() > MAX_VALUE_CHARS) {
-        throw invalidTag("A tag key has 1 to 128 characters, and a value at most 256.");
-      }
-      if (!ALLOWED.matcher(key).matches() || !ALLOWED.matcher(value).matches()) {
-        throw invalidTag("A tag may contain only letters, digits, spaces and + - = . _ : / @.");
-      }
-      if (key.startsWith("aws:")) {
-        throw invalidTag("The tag key prefix aws: is reserved.");
-      }
-    });
     return tags;
   }
 

@@ -13,6 +13,11 @@ import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.ShareLinkContract;
+import io.kintsugi.contract.access.ShareLinkContract.IssueShareLink;
+import io.kintsugi.contract.access.ShareLinkContract.OpenedShareLink;
+import io.kintsugi.contract.access.ShareLinkContract.ShareLink;
+import io.kintsugi.contract.access.ShareLinkContract.SharedObject;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -40,6 +45,7 @@ import org.jspecify.annotations.Nullable;
 public final class TokenAuthenticator {
   private static final String SCHEME = "Bearer ";
   private static final String TOKEN_STATUS = "token_status";
+  private static final int MAX_CACHED_LINKS = 250;
   private static final Principal LOOPBACK_ADMIN = Principal.administrator("loopback");
 
   private final RuntimeEnvironment env;
@@ -48,6 +54,7 @@ public final class TokenAuthenticator {
   private final FailedLoginThrottle throttle;
   private final CredentialCache<Principal> tokens;
   private final CredentialCache<Principal> sessions;
+  private final CredentialCache<OpenedShareLink> shareLinks;
   private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
 
   /// Creates the authenticator of the calling verticle.
@@ -72,6 +79,11 @@ public final class TokenAuthenticator {
                       AccessContract.FIND_BROWSER_SESSION,
                       new BrowserSessionRef(parts[0], parts[1]));
             });
+    shareLinks =
+        CredentialCache.create(
+            env,
+            MAX_CACHED_LINKS,
+            secret -> env.bus().request(ShareLinkContract.OPEN_SHARE_LINK, new ShareLink(secret)));
     var configured = config.getJsonObject("rateLimits", new JsonObject());
     for (var limitClass : RateLimitClass.values()) {
       int perMinute = configured.getInteger(limitClass.label(), limitClass.defaultPerMinute());
@@ -174,6 +186,37 @@ public final class TokenAuthenticator {
         .request(
             AccessContract.END_BROWSER_SESSION,
             new BrowserSessionRef(session.sessionId(), session.cookie()));
+  }
+
+  /// Issues a link that depends on the credential with which the request was authenticated.
+  public Future<ShareLink> issueShareLink(
+      HttpServerRequest request, Principal caller, SharedObject object) {
+    var authorization = request.getHeader(HttpHeaders.AUTHORIZATION);
+    IssueShareLink issue;
+    if (isLoopbackAdministrator(caller)) {
+      issue = new IssueShareLink(object, null, null);
+    } else if (authorization != null) {
+      issue = new IssueShareLink(object, Digests.sha256Hex(tokenOf(authorization)), null);
+    } else {
+      var session = requireNonNull(SessionCredentials.read(request));
+      issue =
+          new IssueShareLink(
+              object, null, new BrowserSessionRef(session.sessionId(), session.cookie()));
+    }
+    return env.bus().request(ShareLinkContract.ISSUE_SHARE_LINK, issue);
+  }
+
+  /// Returns the link with its creator. Fails with AUTH_ERROR if it is forged or has ended.
+  public Future<OpenedShareLink> openShareLink(String secret) {
+    return shareLinks
+        .get(secret)
+        .map(link -> {
+          var creator = link.creator() == null && trustsLoopback ? LOOPBACK_ADMIN : link.creator();
+          if (creator == null || !env.clock().instant().isBefore(link.object().expires())) {
+            throw KintsugiException.of(FailureCode.AUTH_ERROR, "The link has expired");
+          }
+          return new OpenedShareLink(link.object(), requireUnexpired(creator));
+        });
   }
 
   /// Returns whether the caller was trusted without a credential, in development mode.

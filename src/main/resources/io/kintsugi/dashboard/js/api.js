@@ -54,7 +54,7 @@ export function url(parts, ...values) {
 export function toError(status, body) {
   const fields = body?.details?.fields?.map(({ field, error }) => `${field} ${error}`).join('; ');
   const message = fields || (body?.message ?? `The request failed with status ${status}.`);
-  return Object.assign(new Error(message), { status, code: body?.code });
+  return Object.assign(new Error(message), { status, code: body?.code, details: body?.details });
 }
 
 const NO_RESPONSE = 'The node is not responding.';
