@@ -165,6 +165,7 @@ const COLUMNS = [
 ];
 
 export function ImportList() {
+  const list = useResource('/api/v1/imports', [], POLL_MILLIS);
   const empty = html`
     <${Empty} icon="box-arrow-in-down" title="No imports">
       Copy buckets with their versions and settings from MinIO, AWS or another S3 server, while it stays in use.
@@ -172,7 +173,7 @@ export function ImportList() {
     <//>`;
   return html`
     <${Card} id="imports">
-      <${Loaded} resource=${useResource('/api/v1/imports', [], POLL_MILLIS)}>
+      <${Loaded} resource=${list}>
         ${({ imports }) => html`<${Table} rows=${imports.toReversed()} columns=${COLUMNS} rowKey=${(job) => job.id} empty=${empty} />`}
       <//>
     <//>`;

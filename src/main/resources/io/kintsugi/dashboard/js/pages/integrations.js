@@ -10,7 +10,8 @@ const TABS = [
 ];
 
 export function IntegrationsPage({ query }) {
-  if (query.get('import')) return html`<${ImportDetails} id=${query.get('import')} />`;
+  const id = query.get('import') ?? '';
+  if (/^[\w-]+$/.test(id)) return html`<${ImportDetails} id=${id} />`;
   const tab = TABS[query.get('tab') === 'targets' ? 1 : 0];
   return html`
     <${PageHeader} title="Integrations" subtitle="Copy buckets from other S3 servers, and send bucket events to applications">

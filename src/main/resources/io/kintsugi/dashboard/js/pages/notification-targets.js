@@ -1,6 +1,6 @@
 import { html } from '../lib.js';
 import { request, url, useResource } from '../api.js';
-import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Loaded, Status, Time } from '../components.js';
+import { ActionButton, Card, ConfirmButton, Detail, Empty, Field, FormDialog, Loaded, Status, Time, showDialog } from '../components.js';
 import { FilteredTable } from '../filtered-table.js';
 import * as format from '../format.js';
 
@@ -36,10 +36,14 @@ async function sendTestEvent(name) {
 
 function TargetActions({ target }) {
   const { name, buckets, pending } = target;
+  async function edit() {
+    const current = await request('GET', url`/api/v1/notifications/targets/${name}`);
+    showDialog(html`<${TargetDialog} target=${current} />`);
+  }
   const remove = () => request('DELETE', url`/api/v1/notifications/targets/${name}?force=${buckets > 0}`);
   return html`
     <${ActionButton} action=${() => sendTestEvent(name)} done="Delivered a test event to ${name}">Test<//>
-    <${DialogButton} dialog=${html`<${TargetDialog} target=${target} />`}>Edit<//>
+    <${ActionButton} action=${edit}>Edit<//>
     <${ConfirmButton} label="Delete" title="Delete ${name}?" action=${remove} done="Deleted ${name}" confirmName=${buckets + pending > 0 && name}>
       ${buckets > 0 ? `The rules of ${format.plural(buckets, 'bucket')} that send events to it are deleted too.` : 'No bucket sends events to it.'}
       ${pending > 0 && ` This discards ${format.plural(pending, 'undelivered event')}.`} Its URL and token cannot be restored.
@@ -66,13 +70,14 @@ const COLUMNS = [
 ];
 
 export function NotificationTargets() {
+  const list = useResource('/api/v1/notifications/targets', [], POLL_MILLIS);
   const empty = html`
     <${Empty} icon="broadcast" title="No notification targets">
       A target is a webhook that learns when objects change. Add one, then choose its events in the settings of a bucket.
     <//>`;
   return html`
     <${Card} id="targets">
-      <${Loaded} resource=${useResource('/api/v1/notifications/targets', [], POLL_MILLIS)}>
+      <${Loaded} resource=${list}>
         ${({ targets }) => html`
           <${FilteredTable} noun="targets" rows=${targets} columns=${COLUMNS} rowKey=${(target) => target.name}
             textOf=${(target) => [target.name, target.endpoint]} empty=${empty} />`}
