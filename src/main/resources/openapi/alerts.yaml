@@ -133,6 +133,17 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/MonitoringDeletion"}}
 
+  /api/v1/monitoring/rules/{name}/reset:
+    post:
+      operationId: resetAlertRule
+      summary: Give a built-in rule its default settings again
+      tags: [alerts]
+      x-permission: monitoring:write
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/AlertRule"}}
+
   /api/v1/monitoring/silences:
     get:
       operationId: listSilences
@@ -253,6 +264,39 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/SeriesList"}}
 
+  /api/v1/monitoring/history:
+    get:
+      operationId: getMetricHistory
+      summary: Get the history of built-in metrics, combined across the nodes
+      tags: [metrics]
+      x-permission: monitoring:read
+      parameters:
+        - name: metrics
+          in: query
+          required: true
+          description: Prometheus names, with or without the prefix kintsugi_
+          schema: {type: array, minItems: 1, maxItems: 4, items: {$ref: "#/components/schemas/SampleKey"}}
+        - name: statistic
+          in: query
+          required: true
+          description: >-
+            For a gauge avg, max or sum (over the nodes), for a counter rate or increase, and for
+            s3_request_duration_seconds percentiles
+          schema: {type: string, enum: [avg, max, sum, rate, increase, percentiles]}
+        - name: labels
+          in: query
+          description: "Selects series, such as instance=node-1,operation=GetObject"
+          schema: {type: string}
+        - name: group_by
+          in: query
+          description: The labels that tell the resulting series apart; instance is the node
+          schema: {$ref: "#/components/schemas/TagNameList"}
+        - {name: period, in: query, description: At most 400d, schema: {type: string, default: 1h}}
+        - {name: to, in: query, description: "The end of the period in ISO 8601; default now", schema: {type: string}}
+        - {name: points, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 180}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/MetricHistory"}}
+
   /api/v1/monitoring/metric-names:
     get:
       operationId: listMetricNames
@@ -325,6 +369,7 @@ components:
       type: object
       properties:
         built_in: {type: boolean}
+        modified: {type: boolean, description: "In a list: a built-in rule differs from its defaults"}
         name: {type: string}
         enabled: {type: boolean}
         severity: {$ref: "#/components/schemas/AlertSeverity"}
@@ -508,6 +553,30 @@ components:
           {type: array, items: {type: array, items: {type: number}},
            description: "Pairs of epoch milliseconds and value"}
       required: [labels, points]
+
+    MetricHistory:
+      type: object
+      properties:
+        from: {type: string, format: date-time, description: The start of the first step}
+        to: {type: string, format: date-time, description: The end of the last step}
+        step_millis: {type: integer}
+        observed:
+          {type: array, items: {type: integer},
+           description: "The steps in which a selected node ran, in epoch milliseconds"}
+        series:
+          type: array
+          items:
+            type: object
+            properties:
+              metric: {type: string}
+              labels: {$ref: "#/components/schemas/Labels"}
+              points:
+                {type: array, items: {type: array, items: {type: number}},
+                 description: "Pairs of a step's start and value; a step without data has none"}
+              overall: {type: number, description: The statistic over all steps}
+            required: [metric, labels, points, overall]
+        complete: {type: boolean, description: False if analytics is unavailable or may lack samples}
+      required: [from, to, step_millis, observed, series, complete]
 
     MetricNames:
       type: object

@@ -203,6 +203,45 @@ paths:
           description: No partition has a leader, or this worker cannot store data
           content:
             application/json: {schema: {$ref: "#/components/schemas/AnalyticsHealth"}}
+  /api/v1/analytics/metrics:
+    get:
+      operationId: listStoredMetrics
+      summary: List up to 10,000 metrics that have samples from the last week
+      tags: [analytics]
+      x-permission: monitoring:read
+      x-rate-limit: control
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              metrics: {type: array, items: {type: string}}
+              is_partial: {type: boolean}
+            required: [metrics, is_partial]
+  /api/v1/analytics/tags:
+    get:
+      operationId: listMetricTags
+      summary: List the tags of a metric, each with up to 1,000 values
+      tags: [analytics]
+      x-permission: monitoring:read
+      x-rate-limit: control
+      parameters:
+        - {name: metric, in: query, required: true, schema: {$ref: "#/components/schemas/SampleKey"}}
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              tags:
+                type: array
+                items:
+                  type: object
+                  properties: {name: {type: string}, values: {type: array, items: {type: string}}}
+                  required: [name, values]
+              is_partial: {type: boolean}
+            required: [tags, is_partial]
   /api/v1/analytics/workers:
     get:
       operationId: listAnalyticsWorkers

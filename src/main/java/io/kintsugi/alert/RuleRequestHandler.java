@@ -44,18 +44,29 @@ final class RuleRequestHandler {
   void register() {
     var bus = env.bus();
     var journal = new JournaledWriter(bus);
-    bus.handle(
-        AlertContract.LIST_RULES,
-        _ -> load().map(rules -> new RuleList(List.copyOf(rules.values()))));
+    bus.handle(AlertContract.LIST_RULES, _ -> store.inTransaction(RuleRequestHandler::list));
     bus.handle(AlertContract.GET_RULE, request -> load().map(rules -> find(rules, request.name())));
     bus.handle(AlertContract.CREATE_RULE, journal.journaled(this::create));
     bus.handle(AlertContract.UPDATE_RULE, journal.journaled(this::update));
     bus.handle(AlertContract.DELETE_RULE, journal.journaled(this::delete));
+    bus.handle(AlertContract.RESET_RULE, journal.journaled(this::reset));
     bus.handle(AlertContract.DRY_RUN_RULE, this::dryRun);
   }
 
   private Future<Map<String, AlertRule>> load() {
     return store.inTransaction(db -> db.rules().load());
+  }
+
+  private static Future<RuleList> list(Repositories db) {
+    return db.rules()
+        .load()
+        .map(rules ->
+            new RuleList(
+                List.copyOf(rules.values()),
+                rules.values().stream()
+                    .filter(rule -> !db.rules().findDefault(rule.name()).orElse(rule).equals(rule))
+                    .map(AlertRule::name)
+                    .toList()));
   }
 
   private static AlertRule find(Map<String, AlertRule> rules, String name) {
@@ -112,6 +123,32 @@ final class RuleRequestHandler {
                       return ended.compose(_ -> db.rules().save(after).map(after));
                     })))
         .onSuccess(_ -> publish(resolved));
+  }
+
+  /// Deletes the rule's row, so that it also follows the defaults of later releases.
+  private Future<AlertRule> reset(RuleName request) {
+    var resolved = new ArrayList<Alert>();
+    return store
+        .exclusively(db ->
+            db.rules()
+                .load()
+                .compose(rules -> {
+                  var before = find(rules, request.name());
+                  var after =
+                      db.rules().findDefault(before.name()).orElseThrow(() -> notBuiltIn(before));
+                  RuleEditor.validate(after, rules, List.of());
+                  Future<Void> ended =
+                      RuleEditor.invalidatesAlerts(before, after)
+                          ? endAlerts(db, after.name(), resolved)
+                          : Future.succeededFuture();
+                  return ended.compose(_ -> db.rules().delete(after.name()).map(after));
+                }))
+        .onSuccess(_ -> publish(resolved));
+  }
+
+  private static KintsugiException notBuiltIn(AlertRule rule) {
+    return KintsugiException.of(
+        FailureCode.CONFLICT, "Rule '" + rule.name() + "' is not built in, so it has no defaults");
   }
 
   private Future<EmptyResponse> delete(RuleName request) {

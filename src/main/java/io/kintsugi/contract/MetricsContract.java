@@ -4,15 +4,25 @@ import io.kintsugi.contract.model.Aggregation;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for reporting counters and reading the node's metrics.
 public final class MetricsContract {
   /// The S3 gateway's timer in the process's meter registry, by `operation` and `status` class.
   public static final String S3_REQUEST_TIMER = "kintsugi.s3.request.duration";
+
+  /// The upper bounds of that timer's histogram buckets.
+  public static final List<Duration> S3_DURATION_BUCKETS =
+      LongStream.of(
+              1, 2, 3, 5, 7, 10, 15, 25, 40, 65, 100, 160, 250, 400, 650, 1_000, 1_600, 2_500,
+              5_000, 10_000, 30_000, 60_000, 120_000)
+          .mapToObj(Duration::ofMillis)
+          .toList();
 
   /// Counter increments, which each source aggregates and publishes about once per second.
   public static final Topic<Usage> USAGE_COUNTED =

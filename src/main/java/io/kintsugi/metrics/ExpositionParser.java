@@ -1,11 +1,13 @@
 package io.kintsugi.metrics;
 
 import io.kintsugi.core.Pure;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /// Reads samples from the Prometheus text format. Recording the exported text guarantees that rules
 /// and charts use the same names and labels as Prometheus.
@@ -16,15 +18,18 @@ final class ExpositionParser {
 
   private ExpositionParser() {}
 
-  /// Skips comments, values that are not finite, and histogram buckets, which would crowd the other
-  /// series out of the history.
+  /// Skips comments and values that are not finite. Histogram buckets would crowd the other series
+  /// out of the history, so only the compact form of the [LatencyHistogram] is kept.
   static List<MetricSample> parse(String text) {
-    return text.lines()
-        .filter(line -> !line.isEmpty() && !line.startsWith("#"))
-        .filter(line -> !line.endsWith("NaN") && !line.endsWith("Inf"))
-        .map(ExpositionParser::parseLine)
-        .filter(sample -> !sample.labels().containsKey("le"))
-        .toList();
+    var byIsBucket =
+        text.lines()
+            .filter(line -> !line.isEmpty() && !line.startsWith("#"))
+            .filter(line -> !line.endsWith("NaN") && !line.endsWith("Inf"))
+            .map(ExpositionParser::parseLine)
+            .collect(Collectors.partitioningBy(sample -> sample.labels().containsKey("le")));
+    var samples = new ArrayList<>(byIsBucket.getOrDefault(false, List.of()));
+    samples.addAll(LatencyHistogram.toCounters(byIsBucket.getOrDefault(true, List.of())));
+    return samples;
   }
 
   private static MetricSample parseLine(String line) {

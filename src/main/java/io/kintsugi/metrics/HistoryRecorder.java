@@ -48,6 +48,11 @@ final class HistoryRecorder {
             () -> name.endsWith("_total") || name.endsWith("_count") || name.endsWith("_sum"));
   }
 
+  /// Defined counters may come from the catalog, and then have a value when the node starts.
+  static boolean startsAtZero(String counter) {
+    return MetricDefinition.findByName(counter).isEmpty();
+  }
+
   static String withoutPrefix(String name) {
     return name.startsWith(MetricDefinition.PREFIX)
         ? name.substring(MetricDefinition.PREFIX.length())
@@ -67,10 +72,13 @@ final class HistoryRecorder {
       }
       var previous = counterTotals.put(key, sample.value());
       if (previous == null) {
-        // Defined counters may come from the catalog, and then do not start at zero.
-        previous = MetricDefinition.findByName(key.name()).isPresent() ? sample.value() : 0;
+        previous = startsAtZero(key.name()) ? 0 : sample.value();
       }
-      current.merge(key, MetricsHistory.delta(previous, sample.value()), Double::sum);
+      double increase = MetricsHistory.delta(previous, sample.value());
+      // Most buckets are empty most of the time, and those of an idle node always.
+      if (increase > 0 || !key.name().equals(LatencyHistogram.COUNTER)) {
+        current.merge(key, increase, Double::sum);
+      }
     }
   }
 

@@ -74,7 +74,9 @@ public final class MetricsVerticle extends VerticleBase {
       var forecast = new FillForecast(env, prometheus.registry(), subject);
       env.every(historyInterval.multipliedBy(5), forecast::refresh);
     }
-    var series = new SeriesRequestHandler(env, conditions, stored, userMetrics);
+    var store = new SeriesStore();
+    var series = new SeriesRequestHandler(env, conditions, store, stored, userMetrics);
+    new HistoryQueryHandler(env, store, historyInterval).register();
     var queries =
         new SystemQueryHandler(
             query -> stored.query(query, collector.sample(), history),

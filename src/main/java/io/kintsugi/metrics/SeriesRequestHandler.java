@@ -23,7 +23,7 @@ final class SeriesRequestHandler {
 
   private final RuntimeEnvironment env;
   private final ConditionCollector conditions;
-  private final SeriesStore store = new SeriesStore();
+  private final SeriesStore store;
   private final StoredHistory stored;
   private final UserMetrics userMetrics;
   private boolean full;
@@ -31,8 +31,10 @@ final class SeriesRequestHandler {
   SeriesRequestHandler(
       RuntimeEnvironment env,
       ConditionCollector conditions,
+      SeriesStore store,
       StoredHistory stored,
       UserMetrics userMetrics) {
+    this.store = store;
     this.stored = stored;
     this.userMetrics = userMetrics;
     this.env = env;

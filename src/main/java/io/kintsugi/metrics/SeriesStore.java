@@ -1,5 +1,7 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.contract.MetricHistoryContract.SampleSpan;
+import io.kintsugi.contract.MetricHistoryContract.SeriesGrouping;
 import io.kintsugi.contract.MetricsContract.QuerySeries;
 import io.kintsugi.contract.MetricsContract.Series;
 import io.kintsugi.contract.MetricsContract.SeriesList;
@@ -33,6 +35,7 @@ final class SeriesStore {
   private static final int FINE_SLOTS = 360;
   private static final int COARSE_SLOTS = 290;
   private static final int COARSE_STEP = 30;
+  private static final long FIRST_SAMPLE_MILLIS = 10_000;
   private static final int MAX_POINTS = 1_000;
   static final int MAX_CHART_SERIES = 100;
 
@@ -260,6 +263,41 @@ final class SeriesStore {
       points.add(new SeriesPoint(times[slots[i]], statistics.getAverage()));
     }
     return points;
+  }
+
+  /// Returns the period that the fine samples cover, or null if there are none.
+  @Nullable SampleSpan fineSpan() {
+    if (sampleCount == 0) {
+      return null;
+    }
+    long oldestMillis = times[fineSlot(Math.max(0, sampleCount - FINE_SLOTS))];
+    long coveredMillis = sampleCount <= FINE_SLOTS ? FIRST_SAMPLE_MILLIS : 0;
+    return new SampleSpan(oldestMillis - coveredMillis, times[fineSlot(sampleCount - 1)]);
+  }
+
+  /// Adds the selected samples after `startMillis` to the table.
+  void summarize(SeriesGrouping grouping, long startMillis, StepTable table) {
+    int[] slots = slotsSince(startMillis, true);
+    boolean counter = HistoryRecorder.isCounter(grouping.metric());
+    double initial = HistoryRecorder.startsAtZero(grouping.metric()) ? 0 : Double.NaN;
+    for (var series : select(grouping.metric(), grouping.labels())) {
+      var row = table.row(grouping, series.labels);
+      double previous = initial;
+      for (int i = 0; i < slots.length; i++) {
+        double value = series.values[slots[i]];
+        if (Double.isNaN(value)) {
+          continue;
+        }
+        // The node's very first sample has no predecessor, but counts the requests before it.
+        boolean first = i == 0 && times[slots[0]] == series.firstSeenMillis;
+        if ((i > 0 || first) && !(counter && Double.isNaN(previous))) {
+          long toMillis = times[slots[i]];
+          long fromMillis = first ? toMillis - FIRST_SAMPLE_MILLIS : times[slots[i - 1]];
+          row.add(fromMillis, toMillis, counter ? MetricsHistory.delta(previous, value) : value);
+        }
+        previous = value;
+      }
+    }
   }
 
   private static KintsugiException invalid(String field, String problem) {

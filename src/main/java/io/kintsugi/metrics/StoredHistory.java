@@ -54,6 +54,10 @@ final class StoredHistory {
     startedAt = env.clock().instant();
   }
 
+  static boolean isClusterWide(String counter) {
+    return CLUSTER_WIDE.stream().anyMatch(metric -> metric.metricName().equals(counter));
+  }
+
   /// Adds the counter increases of earlier runs and other nodes. If some of them are unavailable,
   /// the result starts no earlier than this process.
   Future<MetricValues> query(QueryMetrics query, double[] currentValues, MetricsHistory memory) {

@@ -7,6 +7,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.rest.analytics.AggregateResource;
+import io.kintsugi.rest.analytics.CompletionResource;
 import io.kintsugi.rest.analytics.IngestResource;
 import io.kintsugi.rest.analytics.WorkerResource;
 import io.kintsugi.rest.events.EventGateway;
@@ -29,6 +30,7 @@ import io.kintsugi.rest.resource.HealthResource;
 import io.kintsugi.rest.resource.IdentityResource;
 import io.kintsugi.rest.resource.ImportResource;
 import io.kintsugi.rest.resource.LoginResource;
+import io.kintsugi.rest.resource.MetricHistoryResource;
 import io.kintsugi.rest.resource.MetricsResource;
 import io.kintsugi.rest.resource.NodeResource;
 import io.kintsugi.rest.resource.NotificationResource;
@@ -136,6 +138,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new AlertChannelResource(env).routes());
     routes.addAll(new NotificationResource(env).routes());
     routes.addAll(new SeriesResource(env).routes());
+    routes.addAll(new MetricHistoryResource(env).routes());
     routes.addAll(analyticsRoutes(env, false));
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new ClusterResource(env).routes());
@@ -174,6 +177,7 @@ public final class RestVerticle extends VerticleBase {
   private static List<RestRoute> analyticsRoutes(RuntimeEnvironment env, boolean standalone) {
     var routes = new ArrayList<>(new IngestResource(env).routes());
     routes.addAll(new AggregateResource(env).routes());
+    routes.addAll(new CompletionResource(env).routes());
     routes.addAll(new WorkerResource(env, standalone).routes());
     return routes;
   }

@@ -9,6 +9,7 @@ import io.kintsugi.testing.IdleFixture;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,6 +56,17 @@ class HistoryRecorderTest {
     assertThat(batches)
         .hasSize(2)
         .allSatisfy(batch -> assertThat(batch.samples()).hasSize(15).doesNotHaveDuplicates());
+  }
+
+  @Test
+  void storesALatencyBucketOnlyWhenItHasNewRequests() {
+    var bucket = new MetricSample(LatencyHistogram.COUNTER, Map.of(LatencyHistogram.BOUND, "1"), 3);
+    for (int i = 0; i < 2; i++) {
+      recorder.record(List.of(bucket));
+      node.client.runOnContext(recorder::flush);
+      node.advance(Duration.ofMinutes(1));
+    }
+    assertThat(batches).flatMap(Ingest::samples).hasSize(1);
   }
 
   @Test

@@ -375,6 +375,8 @@ class AlertsIT {
     call(openApi, "POST /rules", "", rule);
     call(openApi, "POST /rules/dry-run", "", rule);
     call(openApi, "PATCH /rules/{name}", "R", "{'for':'5m'}");
+    call(openApi, "POST /rules/{name}/reset", "NodeDown", "");
+    assertThat(run("rules reset R").err()).contains("is not built in");
     call(
         openApi,
         "POST /channels",
@@ -401,6 +403,8 @@ class AlertsIT {
                     call(openApi, "GET /series?metric=origin_up&labels=origin=disk-1", "", "")
                         .getJsonArray("series"))
                 .hasSize(1));
+    var history = call(openApi, "GET /history?metrics=origin_up&statistic=avg", "", "");
+    assertThat(history.getJsonArray("series")).hasSize(1);
     for (var operation :
         List.of("GET /alerts/{id}", "POST /alerts/{id}/acknowledge", "POST /alerts/{id}/resolve")) {
       call(openApi, operation, alert, "");

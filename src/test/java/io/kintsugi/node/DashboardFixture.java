@@ -9,6 +9,8 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -41,7 +43,8 @@ abstract class DashboardFixture {
       port = socket.getLocalPort();
     }
     var flags = "serve --listen=127.0.0.1 --tls=off --origins=4 --s3-port 0 --http-port " + port;
-    node = RunningNode.start(temp.resolve("data"), flags.split(" ", -1));
+    var arguments = Stream.concat(Stream.of(flags.split(" ", -1)), extraFlags().stream());
+    node = RunningNode.start(temp.resolve("data"), arguments.toArray(String[]::new));
     rest = new RestTestClient(port);
     adminToken =
         node.outputLines().stream()
@@ -55,6 +58,11 @@ abstract class DashboardFixture {
     browser.driver().get(node.httpUrl());
     signInWithToken(browserToken.getString("token"));
     browser.driver().executeScript("window.intact = true");
+  }
+
+  /// Returns more flags for the node, which by default runs without analytics.
+  List<String> extraFlags() {
+    return List.of();
   }
 
   @AfterAll

@@ -261,11 +261,18 @@ class DashboardIT extends DashboardFixture {
           browser.awaitText("main", text);
           browser.assertAccessible();
         });
-    open("query");
-    browser.awaitText("main", "Run query");
     open("retention");
     browser.awaitText("#rules", "No rules");
     assertThat(browser.takeConsoleErrors()).isEmpty();
+  }
+
+  @Test
+  void chartsAndQuerySayThatAnalyticsIsUnavailable() {
+    open("charts");
+    browser.awaitText("#analytics-unavailable", "Objects are not affected");
+    browser.awaitText("#chart-stored", "Latest");
+    open("query");
+    browser.awaitText("#query-form", "Analytics is unavailable");
   }
 
   @Test

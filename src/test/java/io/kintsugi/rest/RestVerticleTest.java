@@ -211,7 +211,7 @@ class RestVerticleTest extends RestFixture {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
       if (template.matches(
-          "/api/v1/monitoring/(alerts|rules|silences|channels|series|metric-names).*")) {
+          "/api/v1/monitoring/(alerts|rules|silences|channels|series|history|metric-names).*")) {
         // AlertsIT checks these against a running node.
         continue;
       }

@@ -6,6 +6,7 @@ import io.vertx.sqlclient.SqlClient;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// Stores rules. A built-in rule has a row only after it has been changed.
 public final class RuleRepository {
@@ -30,6 +31,11 @@ public final class RuleRepository {
           stored.forEach(rule -> rules.put(rule.name(), rule));
           return rules;
         });
+  }
+
+  /// Returns the built-in rule of this name as it was before any change.
+  public Optional<AlertRule> findDefault(String name) {
+    return builtInRules.stream().filter(rule -> rule.name().equals(name)).findFirst();
   }
 
   public Future<?> save(AlertRule rule) {

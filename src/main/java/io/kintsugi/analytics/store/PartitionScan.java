@@ -63,10 +63,11 @@ final class PartitionScan {
   private String seriesCondition() {
     var filter = query.filter();
     var conditions = new ArrayList<String>();
-    conditions.add(
-        filter.metric() == null
-            ? "NOT starts_with(metric, " + bind(AnalyticsContract.SYSTEM_PREFIX) + ")"
-            : "metric = " + bind(filter.metric()));
+    if (filter.metric() != null) {
+      conditions.add("metric = " + bind(filter.metric()));
+    } else if (!filter.patterns().containsKey(AnalyticsContract.KEY_LABEL)) {
+      conditions.add("NOT starts_with(metric, " + bind(AnalyticsContract.SYSTEM_PREFIX) + ")");
+    }
     filter.tags().forEach((name, value) -> conditions.add(tag(name) + " = " + bind(value)));
     filter
         .patterns()

@@ -230,6 +230,12 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
     return printMessage(api().delete(rulePath(name)), "Removed rule " + name);
   }
 
+  @Command(mixinStandardHelpOptions = true, description = "Gives a built-in rule its defaults.")
+  int reset(@Parameters(paramLabel = "RULE") String name) {
+    var rule = api().post(rulePath(name) + "/reset", AdminApiClient.object());
+    return printMessage(rule, "Reset rule " + name + ": " + condition(rule));
+  }
+
   @Command(mixinStandardHelpOptions = true, description = "Lists the metrics that rules can use.")
   int metrics() {
     var data = api().get("/api/v1/monitoring/metric-names");

@@ -57,6 +57,10 @@ public final class AlertContract {
   public static final RpcMethod<RuleName, EmptyResponse> DELETE_RULE =
       new RpcMethod<>("alert.call.delete-rule.v1", RuleName.class, EmptyResponse.class);
 
+  /// Gives a built-in rule its default settings again. Fails with CONFLICT for any other rule.
+  public static final RpcMethod<RuleName, AlertRule> RESET_RULE =
+      new RpcMethod<>("alert.call.reset-rule.v1", RuleName.class, AlertRule.class);
+
   /// Evaluates a new rule, or a change to an existing one, without storing anything.
   public static final RpcMethod<RuleChange, DryRunResult> DRY_RUN_RULE =
       new RpcMethod<>("alert.call.dry-run-rule.v1", RuleChange.class, DryRunResult.class);
@@ -135,8 +139,12 @@ public final class AlertContract {
 
   public record RuleName(String name) {}
 
-  public record RuleList(List<AlertRule> rules) {
+  /// All rules.
+  ///
+  /// @param modified the names of the built-in rules that differ from their defaults
+  public record RuleList(List<AlertRule> rules, @Nullable List<String> modified) {
     public RuleList {
+      modified = modified == null ? null : List.copyOf(modified);
       rules = List.copyOf(rules);
     }
   }

@@ -100,7 +100,8 @@ public final class AnalyticsContract {
 
   /// Selects samples.
   ///
-  /// @param metric a key, or null for all keys except those of Kintsugi's own history
+  /// @param metric a key, or null for all keys. Those of Kintsugi's own history are then selected
+  ///   only by a pattern for [#KEY_LABEL]
   /// @param fromMillis inclusive
   /// @param toMillis exclusive
   /// @param tags tags that a sample must all have

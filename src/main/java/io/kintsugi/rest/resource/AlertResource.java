@@ -132,7 +132,7 @@ public final class AlertResource {
         .map(silence -> new RestResponse.Data(RestResponse.CREATED, toJson(silence), Map.of()));
   }
 
-  private static @Nullable Instant readTime(JsonFieldReader fields, String name) {
+  static @Nullable Instant readTime(JsonFieldReader fields, String name) {
     var text = fields.text(name);
     try {
       return text == null ? null : Instant.parse(text);

@@ -1,5 +1,7 @@
 package io.kintsugi.rest.resource;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.DryRunSeries;
 import io.kintsugi.contract.alert.AlertContract.ListRules;
@@ -40,15 +42,24 @@ public final class AlertRuleResource {
         RestRoute.post(RULES + "/dry-run", this::dryRun),
         RestRoute.get(RULES + "/{name}", this::get),
         RestRoute.patch(RULES + "/{name}", this::update),
+        RestRoute.post(RULES + "/{name}/reset", this::reset),
         RestRoute.delete(RULES + "/{name}", this::delete));
   }
 
   private Future<RestResponse> list() {
     return bus.request(AlertContract.LIST_RULES, new ListRules())
-        .map(list ->
-            RestResponse.data(
-                new JsonObject()
-                    .put("rules", list.rules().stream().map(AlertRuleResource::toJson).toList())));
+        .map(list -> {
+          var modified = requireNonNullElse(list.modified(), List.<String>of());
+          var rules =
+              list.rules().stream()
+                  .map(rule -> toJson(rule).put("modified", modified.contains(rule.name())));
+          return RestResponse.data(new JsonObject().put("rules", rules.toList()));
+        });
+  }
+
+  private Future<RestResponse> reset(RestRequest httpRequest) {
+    return bus.request(AlertContract.RESET_RULE, new RuleName(httpRequest.pathParam("name")))
+        .map(rule -> RestResponse.data(toJson(rule)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

@@ -57,7 +57,7 @@ public final class SeriesResource {
                     .put("truncated", list.truncated())));
   }
 
-  private static Map<String, String> readLabels(JsonFieldReader query) {
+  static Map<String, String> readLabels(JsonFieldReader query) {
     var labels = new HashMap<String, String>();
     var text = query.text("labels");
     if (text != null) {

@@ -10,16 +10,13 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /// Records what Vert.x's HTTP meters cannot tell about an S3 request: its operation, and an error
 /// that follows the response's headers. Confined to one gateway instance.
 public final class S3RequestMetrics {
   private static final Duration[] BUCKETS =
-      LongStream.of(1, 5, 10, 25, 100, 250, 1_000, 5_000, 30_000, 120_000)
-          .mapToObj(Duration::ofMillis)
-          .toArray(Duration[]::new);
+      MetricsContract.S3_DURATION_BUCKETS.toArray(Duration[]::new);
 
   /// Clients can invent methods, so all others share one label value.
   private static final Set<String> METHODS = Set.of("GET", "HEAD", "PUT", "POST", "DELETE");

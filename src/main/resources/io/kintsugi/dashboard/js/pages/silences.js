@@ -1,32 +1,57 @@
 import { html } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
-import { ActionButton, Detail, Empty, Field, FormDialog, Loaded, Table, Time } from '../components.js';
+import { ConfirmButton, Detail, Empty, Field, FormDialog, Loaded, Status, Table, Time } from '../components.js';
+import { LabelFields, knownLabels, readLabels } from '../label-fields.js';
 import * as format from '../format.js';
 
-const API = '/api/v1/monitoring';
-const canWrite = () => can('monitoring:write');
+/** Returns the labels that alerts can be expected to have, for completion. */
+export function useAlertLabels() {
+  const rules = useResource('/api/v1/monitoring/rules', [], 0).data?.rules ?? [];
+  const nodes = useResource('/api/v1/nodes', [], 0).data?.nodes ?? [];
+  const alerts = useResource('/api/v1/monitoring/alerts', [], 0).data?.alerts ?? [];
+  return knownLabels([
+    ...rules.map(({ name, severity, source }) => ({ alertname: name, severity, source })),
+    ...nodes.flatMap(({ name, origins }) => [{ node: name }, ...origins.map((origin) => ({ origin }))]),
+    ...alerts.map(({ labels }) => labels),
+  ]);
+}
 
-export function SilenceDialog({ matchers }) {
-  const create = (values) => request('POST', `${API}/silences`, { ...values, matchers: format.pairs(values.matchers) });
+function createSilence(values) {
+  const matchers = readLabels(values);
+  if (!Object.keys(matchers).length) throw new Error('Name at least one label, such as an origin or an alertname.');
+  const { duration, comment, starts_at: start } = values;
+  return request('POST', '/api/v1/monitoring/silences', { matchers, duration, comment, starts_at: start && new Date(start).toISOString() });
+}
+
+export function SilenceDialog({ matchers = { '': '' } }) {
   return html`
-    <${FormDialog} title="Silence notifications" submitLabel="Silence" done="Silence created" onSubmit=${create}>
-      <${Field} name="matchers" label="Alerts with these labels" required value=${format.pairText(matchers)} placeholder="origin=disk-3" help="Separate name=value pairs with commas." />
-      <${Field} name="duration" label="Duration" required value="2h" />
+    <${FormDialog} title="Silence notifications" submitLabel="Silence" done="Silence created" onSubmit=${createSilence}>
+      <${LabelFields} legend="Alerts with all of these labels" value=${matchers} known=${useAlertLabels()}
+        help="They stay visible here, and are notified if they outlast the silence." />
+      <${Field} half name="starts_at" label="Start (optional)" type="datetime-local" help="In your time zone. Empty means now." />
+      <${Field} half name="duration" label="Duration" required value="2h" help="Such as 30m, 2h or 7d." />
       <${Field} name="comment" label="Reason" required placeholder="Replacing the disk" />
     <//>`;
 }
 
-const SILENCE_COLUMNS = [
-  ['Labels', (silence) => html`<code>${format.pairText(silence.matchers)}</code>`],
-  ['Reason', (silence) => html`${silence.comment}<${Detail}>${silence.created_by}<//>`],
+const EndButton = ({ silence }) => html`
+  <${ConfirmButton} label="End" title="End this silence?" done="Silence ended" action=${() => request('DELETE', url`/api/v1/monitoring/silences/${silence.id}`)}>
+    Alerts with <code>${format.pairText(silence.matchers)}</code> are sent to the channels again, including those that are firing now.
+  <//>`;
+
+const COLUMNS = [
+  ['Labels', (silence) => html`<code class="name">${format.pairText(silence.matchers)}</code>`],
+  ['Reason', (silence) => html`<span class="text-break">${silence.comment}</span><${Detail}>By ${silence.created_by}<//>`],
+  ['State', ({ starts_at: start }) => (Date.parse(start) > Date.now() ? html`Starts <${Time} value=${start} />` : html`<${Status} value="active" />`)],
   ['Ends', (silence) => html`<${Time} value=${silence.ends_at} />`],
-  ['', ({ id }) => canWrite() && html`<${ActionButton} action=${() => request('DELETE', API + url`/silences/${id}`)} done="Silence removed">Remove<//>`, 'row-actions'],
+  ['', (silence) => can('monitoring:write') && html`<${EndButton} silence=${silence} />`, 'row-actions'],
 ];
 
 export function Silences() {
   const empty = html`<${Empty} icon="bell-slash" title="No silences">A silence holds back notifications during maintenance.<//>`;
+  const resource = useResource('/api/v1/monitoring/silences');
   return html`
-    <${Loaded} resource=${useResource('/api/v1/monitoring/silences')}>
-      ${({ silences }) => html`<${Table} rows=${silences} columns=${SILENCE_COLUMNS} rowKey=${(row) => row.id ?? row.name} empty=${empty} />`}
+    <${Loaded} resource=${resource}>
+      ${({ silences }) => html`<${Table} rows=${silences} columns=${COLUMNS} rowKey=${(silence) => silence.id} empty=${empty} />`}
     <//>`;
 }
