@@ -41,7 +41,7 @@ class DashboardOverviewIT extends DashboardFixture {
       const error = new Error('No answer');
       CHANGE;
       const verdict = module.assessSafety(i);
-      return [verdict.tone, verdict.headline, module.assessHealing(i).value ?? 'unknown'].join('|');
+      return [verdict.tone, verdict.headline, module.assessHealing(module.withoutOutdated(i)).value ?? 'unknown'].join('|');
       """;
 
   @BeforeAll
@@ -85,7 +85,8 @@ class DashboardOverviewIT extends DashboardFixture {
           origin.safe_mode_reason = 'Corrupt' | warning | Your data is intact, but disk-1 is in safe mode. | Empty
           d.capacity.layouts[0].usable_bytes = 3 | danger | The pool is 97% full. | Empty
           parts.scanner.status = 'degraded' | warning | Your data is intact, but the component "Scanner" is degraded. | Empty
-          parts.database = {status: 'unhealthy'}; i.durability.error = error | danger | The component "Database" has failed. | Empty
+          parts.catalog = parts.database = {status: 'unhealthy'} | danger | The database is down. | unknown
+          parts.journal = {status: 'unhealthy'}; i.durability.error = error | danger | The catalog is out of service. | Empty
           i.durability.error = error | secondary | The state of your data is unknown. | Empty
           i.trees.error = error | secondary | The state of your data is unknown. | Empty
           i.trees.error = error; delete parts.trees | success | Your data is safe. | Empty

@@ -14,6 +14,7 @@ const CONTROLS = [
   [/^origins mark-lost/, () => ['Mark as lost']],
   [/^origins add/, () => ['Add origin', '#/origins']],
   [/^POST \/admin\/system/, () => ['the button under Tasks', '#/tasks']],
+  [/^gc run --confirm-orphans/, () => ['Confirm orphans']],
   [/^(origins drain|tasks|scan|heal |gc)/, () => ['Tasks', '#/tasks']],
   [/^plan/, () => ['the capacity plan', '#/origins?tab=plan']],
   [/^pool|^PATCH \/api\/v1\/pool/, () => ['the pool settings', '#/origins?tab=pool']],

@@ -21,6 +21,8 @@ const INPUTS = {
   tasks: 'tasks',
 };
 
+const FROM_DATABASE = ['durability', 'trees', 'queue', 'alerts', 'tasks'];
+
 const rank = ({ tone }) => TONES.indexOf(tone);
 const worstFirst = (findings) => findings.filter(Boolean).toSorted((a, b) => rank(b) - rank(a));
 const sum = (items, value) => items.reduce((total, item) => total + value(item), 0);
@@ -238,12 +240,40 @@ function poolConcerns({ durability, capacity }) {
   ];
 }
 
+/** What it means for a user if a component that reads and writes depend on is unhealthy, and the remedy. */
+const FAILURES = {
+  database: ['the database is down', 'nodes'],
+  catalog: ['the catalog does not respond', 'system'],
+  journal: ['the catalog is out of service', 'system'],
+  storage: ['no origin is usable', 'origins'],
+};
+
+const isDatabaseDown = ({ health }) => current(health)?.components.database?.status === 'unhealthy';
+
+/**
+ * Drops the responses that may be outdated: those whose latest request failed, and while the database
+ * is down those that come from it, because their requests can hang for a long time before they fail.
+ */
+export function withoutOutdated(inputs) {
+  const down = isDatabaseDown(inputs) && new Error('The database does not respond.');
+  const fresh = Object.keys(INPUTS).map((name) => {
+    const error = inputs[name].error ?? (FROM_DATABASE.includes(name) && down);
+    return [name, error ? { error } : inputs[name]];
+  });
+  return { ...inputs, ...Object.fromEntries(fresh) };
+}
+
 /** Leaves out what another concern says more precisely. */
 function componentConcerns(inputs, explained) {
   return Object.entries(current(inputs.health)?.components ?? {}).map(([name, { status, message }]) => {
     const stopped = current(inputs.status)?.subsystems[name];
     if (status === 'healthy' || (stopped?.status === 'Stopped' && !stopped.error_message)) return undefined;
     if (status !== 'unhealthy' && explained.includes(name)) return undefined;
+    if (isDatabaseDown(inputs) && name !== 'database') return undefined;
+    if (status === 'unhealthy' && FAILURES[name]) {
+      const [failure, remedy] = FAILURES[name];
+      return concern('danger', failure, name === 'database' ? 'Objects can be neither read nor written until it is back.' : message, remedy);
+    }
     const clause = `the component "${componentName(name)}" ${{ unhealthy: 'has failed', unknown: 'does not respond' }[status] ?? 'is degraded'}`;
     return concern(status === 'unhealthy' ? 'danger' : 'warning', clause, message && capitalize(message));
   });
@@ -286,10 +316,11 @@ export const sentence = ({ clause, named }) => `${named ? clause : capitalize(cl
  * Sums up the state of the system. It is "safe" only if every input is known and none gives a reason
  * for concern, and its tone is never better than that of any concern.
  *
- * @param inputs `connected`, and a `useResource` result for each key of INPUTS
+ * @param responses `connected`, and a `useResource` result for each key of INPUTS
  * @return the `tone`, `headline` and `detail`, and the `concerns`, worst first
  */
-export function assessSafety(inputs) {
+export function assessSafety(responses) {
+  const inputs = withoutOutdated(responses);
   if (!inputs.connected) return { ...state('secondary', 'The state of your data is unknown.', 'The connection to the node is lost.'), concerns: [] };
   const data = assessData(inputs);
   const origins = originConcerns(inputs).filter(Boolean);

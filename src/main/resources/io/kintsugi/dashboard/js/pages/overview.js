@@ -5,7 +5,7 @@ import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
 import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
 import { Remedy } from '../remedies.js';
-import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare } from '../safety.js';
+import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
@@ -177,21 +177,20 @@ function KeyReminder() {
     </div>`;
 }
 
-/** Loads the inputs of `assessSafety`. What could not be refreshed is dropped, so that no card shows an outdated state. */
+/** Loads the inputs of `assessSafety`. The cards show the same ones. */
 function useSafetyInputs() {
   const connected = connection.use() !== 'disconnected';
-  const resources = {
+  return withoutOutdated({
+    connected,
     ...useHealing(),
     durability: useResource('/api/v1/durability', ['task', 'storage', 'system', 'alert'], 5_000),
     trees: useResource('/api/v1/durability/trees', ['task', 'storage'], 5_000),
-    health: useResource('/api/v1/health', ['system', 'storage', 'alert']),
+    health: useResource('/api/v1/health', ['system', 'storage', 'alert'], 5_000),
     origins: useResource('/api/v1/origins', ['storage']),
     capacity: useResource('/api/v1/pool/capacity', ['storage', 'alert']),
     alerts: useResource(OPEN_ALERTS, ['alert']),
     tasks: useResource('/api/v1/tasks', ['system']),
-  };
-  const fresh = Object.entries(resources).map(([name, { data, error }]) => [name, error ? { error } : { data }]);
-  return { ...Object.fromEntries(fresh), connected };
+  });
 }
 
 export function OverviewPage() {

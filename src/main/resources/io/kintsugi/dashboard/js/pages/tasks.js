@@ -1,9 +1,10 @@
 import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import { Advice } from '../advice.js';
-import { ActionButton, Card, ConfirmButton, Detail, Empty, Loaded, PageHeader, Progress, Stat, Status, Table, Time } from '../components.js';
+import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Loaded, PageHeader, Progress, Stat, Status, Table, Time } from '../components.js';
 import { awaitingRebuild, current, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
+import { GarbageDialog } from './garbage.js';
 import { HealQueue, RebuildButton, enableHealing, startSystem, useHealing } from './healing.js';
 import { ObjectLink, RecentScans, ScanButton } from './scans.js';
 
@@ -143,7 +144,8 @@ const TASK_COLUMNS = [
   ['Progress', (task) => html`<${TaskProgress} task=${task} />`, 'meter'],
   ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`],
   ['Node', (task) => task.node ?? format.MISSING],
-  ['', (task) => html`<${TaskActions} task=${task} />`, 'row-actions'],
+  ['', (task) => html`
+    ${task.kind === 'gc' && html`<${DialogButton} dialog=${html`<${GarbageDialog} />`}>Details<//>`}<${TaskActions} task=${task} />`, 'row-actions'],
 ];
 
 /** Lists all background work, problems first. Idle jobs that have no control are shown on request. */
