@@ -49,11 +49,23 @@ paths:
           headers:
             ETag: {schema: {type: string}, description: "Resource version, for use in If-Match"}
           x-data: {$ref: "#/components/schemas/Bucket"}
+    post:
+      operationId: createBucket
+      summary: Create a bucket; 409 if the name is taken
+      tags: [buckets]
+      x-permission: admin
+      x-bucket-action: s3:CreateBucket
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewBucket"}}
+      responses:
+        "201": {description: Created, x-data: {$ref: "#/components/schemas/Bucket"}}
     delete:
       operationId: deleteBucket
       summary: Delete an empty bucket
       tags: [buckets]
       x-permission: admin
+      x-bucket-action: s3:DeleteBucket
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketDeleted"}}
 

@@ -67,6 +67,7 @@ components:
           type: object
           description: Access levels by bucket
           additionalProperties: {type: string}
+        has_policies: {type: boolean, description: Whether access policies apply besides the grants}
         signed_in:
           type: boolean
           description: False for a loopback caller in development mode, who needs no token

@@ -91,6 +91,7 @@ paths:
       summary: Get the notification rules of a bucket
       tags: [notifications]
       x-permission: admin
+      x-bucket-action: s3:GetBucketNotification
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/NotificationRules"}}
     put:
@@ -98,6 +99,7 @@ paths:
       summary: Replace the notification rules of a bucket
       tags: [notifications]
       x-permission: admin
+      x-bucket-action: s3:PutBucketNotification
       requestBody:
         required: true
         content:
@@ -144,6 +146,7 @@ components:
     NotificationRules:
       type: object
       properties:
+        revision: {$ref: "#/components/schemas/SettingRevision"}
         rules:
           type: array
           maxItems: 100

@@ -5,6 +5,8 @@
 #   x-permission  on an operation: the permission that it requires, "authenticated" for any valid
 #                 credential, or "public". "data:read" and "data:write" require a grant or a policy
 #                 for the bucket or tree {name}, or a grant for the block store.
+#   x-bucket-action  on an operation: an S3 action. A caller who lacks the permission may perform
+#                 the operation if a grant or a policy allows that action in the bucket {name}.
 #   x-rate-limit  on an operation: "admin" (the default), "control" or "worker".
 #   x-data        on a response: the schema of "data" in the {success, data, timestamp} envelope.
 # Every operation gets the Error response as its default.
@@ -32,6 +34,7 @@ x-includes:
   - analytics.yaml
   - alerts.yaml
   - buckets.yaml
+  - bucket-settings.yaml
   - notifications.yaml
   - objects.yaml
   - versions.yaml

@@ -40,6 +40,19 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/PoolCapacity"}}
 
+  /api/v1/pool/layouts:
+    get:
+      operationId: compareLayouts
+      summary: Compare the protection and the room of the layouts that suit the pool
+      tags: [pool]
+      x-permission: monitoring:read
+      parameters:
+        - {name: bucket, in: query, description: The bucket whose layout would change, schema: {type: string}}
+        - {name: k, in: query, description: With m a further layout to include, schema: {type: integer, minimum: 1, maximum: 16}}
+        - {name: m, in: query, description: See k, schema: {type: integer, minimum: 0, maximum: 8}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/LayoutComparison"}}
+
   /api/v1/pool/plan:
     post:
       operationId: planPool

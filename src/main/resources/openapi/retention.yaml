@@ -48,6 +48,7 @@ paths:
       summary: Get a bucket's own rules
       tags: [retention]
       x-permission: monitoring:read
+      x-bucket-action: s3:GetLifecycleConfiguration
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
     put:
@@ -55,6 +56,7 @@ paths:
       summary: Replace a bucket's rules; without any, the global rules apply
       tags: [retention]
       x-permission: admin
+      x-bucket-action: s3:PutLifecycleConfiguration
       parameters:
         - name: If-Match
           in: header
@@ -75,6 +77,7 @@ paths:
       summary: Show what a sweep would delete after a change of a bucket's rules
       tags: [retention]
       x-permission: admin
+      x-bucket-action: s3:PutLifecycleConfiguration
       requestBody:
         required: true
         content:
@@ -197,7 +200,7 @@ components:
             properties: {count: {type: integer}, bytes: {type: integer}}
         examples:
           type: array
-          description: The first 100 items that a dry run found
+          description: The first 100 items that a dry run found, if the caller may list every key
           items:
             type: object
             properties:

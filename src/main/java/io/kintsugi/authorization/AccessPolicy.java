@@ -3,6 +3,7 @@ package io.kintsugi.authorization;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -73,6 +74,18 @@ public final class AccessPolicy {
     if (!allows(principal, level, bucket)) {
       requireConfirmed(principal);
       throw denied(level, bucket);
+    }
+  }
+
+  /// Throws FORBIDDEN if a bucket that someone other than an administrator deletes has a quota. Its
+  /// owner could otherwise remove the quota by creating the bucket again.
+  public static void requireNoQuotaToDrop(String bucket, BucketQuota quota) {
+    if (quota.hasLimit()) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "Cannot delete bucket "
+              + bucket
+              + ": it has a quota. Ask an administrator to delete it or to remove the quota.");
     }
   }
 

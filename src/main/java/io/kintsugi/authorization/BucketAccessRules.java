@@ -94,6 +94,16 @@ public final class BucketAccessRules {
     return policy.isPublic() || acl().isPublic();
   }
 
+  /// Returns whether the policy is public, and no public access block cancels that.
+  public boolean isOpenedByPolicy() {
+    return policy.isPublic() && !block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS);
+  }
+
+  /// Returns whether the bucket's ACL is public, and no public access block cancels that.
+  public boolean isOpenedByAcl() {
+    return acl().isPublic() && !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
+  }
+
   public AccessControlList acl() {
     return aclsEnabled() ? bucketAcl.acl() : AccessControlList.ownerOnly(owner());
   }

@@ -3,6 +3,7 @@ package io.kintsugi.rest;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.authorization.ConditionValues;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -13,10 +14,12 @@ import io.kintsugi.rest.RestAccessRule.Open;
 import io.kintsugi.rest.RestAccessRule.PermissionRequired;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.BucketAccessLoader;
+import io.kintsugi.rest.support.BucketSettingAccess;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.web.RequestClient;
 import io.kintsugi.web.auth.AuditRecorder;
+import io.kintsugi.web.auth.HttpConditionValues;
 import io.kintsugi.web.auth.RateLimitClass;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.vertx.core.Future;
@@ -25,6 +28,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /// Authenticates and authorizes calls of API operations, over REST or gRPC, and audits the
@@ -53,6 +57,7 @@ public final class RestAccessControl {
           "scan_id",
           "heal_request_id");
 
+  private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
   private final AuditRecorder audit;
   private final RestBucketPolicyCheck bucketPolicies;
@@ -65,6 +70,7 @@ public final class RestAccessControl {
       Iterable<ApiOperation> operations) {
     this.authenticator = authenticator;
     this.audit = audit;
+    this.env = env;
     bucketPolicies =
         new RestBucketPolicyCheck(new BucketAccessLoader(env, authenticator.proxies()));
     operations.forEach(operation -> rules.put(operation.id(), RestAccessRule.of(operation)));
@@ -73,6 +79,9 @@ public final class RestAccessControl {
   /// Succeeds if the caller may perform the operation, and stores the principal in the context. An
   /// open operation treats a caller whose token is not accepted as anonymous.
   Future<Void> check(RoutingContext context, ApiOperation operation) {
+    Supplier<ConditionValues> conditions =
+        () -> new HttpConditionValues(context.request(), clientOf(context), env.clock().instant());
+    context.put(RestRequest.CONDITIONS_KEY, conditions);
     var authenticated =
         authenticator
             .authenticate(context.request())
@@ -89,6 +98,16 @@ public final class RestAccessControl {
       case GrantRequired grant ->
           authenticated.compose(
               principal -> bucketPolicies.load(context, operation, principal, grant));
+      case PermissionRequired(_, _, _, var action) when action != null ->
+          authenticated.compose(principal -> {
+            var bucket = requireNonNull(context.pathParam("name"));
+            return authorize(
+                callerOf(context),
+                operation,
+                _ ->
+                    BucketSettingAccess.authorize(
+                        env, principal, conditions.get(), bucket, action));
+          });
       case PermissionRequired _ ->
           authenticated.compose(_ -> authorize(callerOf(context), operation));
     };
@@ -114,10 +133,20 @@ public final class RestAccessControl {
 
   /// Counts a call against the rate limit and checks the permission that the operation requires.
   public Future<Void> authorize(Caller caller, ApiOperation operation) {
+    return authorize(caller, operation, Future::failedFuture);
+  }
+
+  /// @param withoutPermission decides on a caller who lacks the permission
+  private Future<Void> authorize(
+      Caller caller, ApiOperation operation, Function<Throwable, Future<Void>> withoutPermission) {
     var rule = (PermissionRequired) rule(operation);
     return authenticator
         .authorize(
             principalFor(operation, caller.principal()), rule.permission(), rule.limitClass())
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
+                ? withoutPermission.apply(cause)
+                : Future.failedFuture(cause))
         // Calls beyond the rate limit are not recorded, so that a token cannot flood the log.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.FORBIDDEN)

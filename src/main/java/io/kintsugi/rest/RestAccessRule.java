@@ -1,10 +1,13 @@
 package io.kintsugi.rest;
 
+import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.web.auth.RateLimitClass;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// What an operation requires of its caller, as declared by `x-permission` and `x-rate-limit`.
 sealed interface RestAccessRule {
@@ -17,7 +20,12 @@ sealed interface RestAccessRule {
   /// A token with a permission.
   ///
   /// @param audited whether the operation is an administrative change
-  record PermissionRequired(Permission permission, RateLimitClass limitClass, boolean audited)
+  /// @param bucketAction if set, it suffices to be allowed this in the bucket `name`
+  record PermissionRequired(
+      Permission permission,
+      RateLimitClass limitClass,
+      boolean audited,
+      @Nullable S3Action bucketAction)
       implements RestAccessRule {}
 
   /// A token with a grant, without a rate limit.
@@ -49,6 +57,20 @@ sealed interface RestAccessRule {
     return new PermissionRequired(
         permission,
         LabeledEnum.parse(RateLimitClass.class, operation.rateLimit()),
-        administrative && !operation.method().equals("GET"));
+        administrative && !operation.method().equals("GET"),
+        bucketActionOf(operation));
+  }
+
+  private static @Nullable S3Action bucketActionOf(ApiOperation operation) {
+    var name = operation.bucketAction();
+    if (name == null) {
+      return null;
+    }
+    return Stream.of(S3Action.values())
+        .filter(action -> action.policyName().equals(name) && operation.path().contains("{name}"))
+        .findFirst()
+        .orElseThrow(() ->
+            new IllegalStateException(
+                "Operation " + operation.id() + " has an invalid x-bucket-action"));
   }
 }

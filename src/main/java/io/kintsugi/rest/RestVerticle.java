@@ -20,6 +20,7 @@ import io.kintsugi.rest.resource.AlertRuleResource;
 import io.kintsugi.rest.resource.BackupResource;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
+import io.kintsugi.rest.resource.BucketSettingsResource;
 import io.kintsugi.rest.resource.CallerRightsResource;
 import io.kintsugi.rest.resource.CapacityResource;
 import io.kintsugi.rest.resource.CatalogResource;
@@ -119,6 +120,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new ImportResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
+    routes.addAll(new BucketSettingsResource(env).routes());
     routes.addAll(new CapacityResource(env).routes());
     routes.addAll(new ObjectResource(env).routes());
     routes.addAll(new ObjectVersionResource(env).routes());

@@ -1,10 +1,12 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.contract.CorsContract;
 import io.kintsugi.contract.ImportContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
+import io.kintsugi.s3.cors.CorsConverter;
 import io.kintsugi.s3.handler.BucketSettingTranslator;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.connection.ConnectionLimiter;
@@ -50,6 +52,10 @@ public final class S3Verticle extends VerticleBase {
         .handle(
             ImportContract.TRANSLATE_SETTING,
             request -> env.compute(() -> BucketSettingTranslator.translate(request)));
+    env.bus()
+        .handle(CorsContract.ENCODE_CORS, rules -> env.compute(() -> CorsConverter.encode(rules)));
+    env.bus()
+        .handle(CorsContract.DECODE_CORS, text -> env.compute(() -> CorsConverter.decode(text)));
     var configuredKey =
         config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
     var connections =

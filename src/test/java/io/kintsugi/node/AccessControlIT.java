@@ -186,6 +186,7 @@ class AccessControlIT {
 
     int operationCount = 0;
     var lacking = new HashMap<String, String>();
+    var ownersOfAnother = new HashMap<String, String>();
     for (var operation : openApi.operations()) {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
@@ -208,10 +209,14 @@ class AccessControlIT {
       forwardedFor = LOOPBACK;
       var required = openApi.operation(method, template).getString("x-permission");
       if (required.equals("authenticated")) {
-        assertThat(template).startsWith("/api/v1/session");
+        assertThat(template).matches("/api/v1/(session.*|bucket-exposure)");
         continue;
       }
-      var token = lacking.computeIfAbsent(required, this::createTokenWithEverythingExcept);
+      boolean ownerMay = openApi.operation(method, template).containsKey("x-bucket-action");
+      var token =
+          ownerMay
+              ? ownersOfAnother.computeIfAbsent(required, this::createOwnerOfAnotherBucket)
+              : lacking.computeIfAbsent(required, this::createTokenWithEverythingExcept);
       assertThat(status(method, path, token)).as(operation).isEqualTo(403);
       if (method.equals("GET")) {
         assertThat(status("HEAD", path, null)).as(operation).isEqualTo(401);
@@ -228,6 +233,13 @@ class AccessControlIT {
             "/api/v1/%75sers/")) {
       assertThat(status("GET", path, null)).as(path).isIn(401, 404);
     }
+  }
+
+  private String createOwnerOfAnotherBucket(String lacking) {
+    var permissions = PERMISSIONS.stream().filter(name -> !name.equals(lacking)).toList();
+    var grants = JsonObject.of("mine", "owner");
+    return createToken(JsonObject.of("permissions", permissions, "grants", grants))
+        .getString("token");
   }
 
   private String createTokenWithEverythingExcept(String required) {

@@ -204,8 +204,8 @@ class DashboardIT extends DashboardFixture {
     new NodeDatabase(node.data())
         .query(
             "UPDATE object SET created = created - interval '3 days' WHERE key IN ('tmp/a', 'kept') RETURNING key");
-    open("retention?bucket=logs");
-    browser.awaitText("#rules", "The global rules apply");
+    open("buckets?bucket=logs&settings=lifecycle");
+    browser.awaitText("#rules", "Nothing expires");
     browser.click("Add rule");
     browser.type("input[name=id]", "temporary");
     browser.type("input[name=prefix]", "tmp/");
@@ -215,6 +215,7 @@ class DashboardIT extends DashboardFixture {
 
     browser.click("Save");
     browser.awaitText("#rules", "Objects after 2d");
+    open("retention");
     browser.click("Sweep now");
     browser.awaitText("dialog", "Start a sweep?");
     browser.click("Sweep now");
@@ -222,10 +223,12 @@ class DashboardIT extends DashboardFixture {
     assertThat(call(adminToken, "GET", content + "tmp/a", null).status()).isEqualTo(404);
     assertThat(call(adminToken, "GET", content + "kept", null).status()).isEqualTo(200);
 
+    open("buckets?bucket=logs&settings=lifecycle");
     browser.click("Remove");
     browser.click("Preview");
     browser.click("Save");
     browser.awaitText("#rules", "No rules");
+    open("retention");
     browser.click("Change");
     browser.type("input[name=metrics]", "90d", Keys.ENTER);
     browser.click("Save");

@@ -223,6 +223,13 @@ class RestVerticleTest extends RestFixture {
         // AccessControlIT checks these against the real verticle.
         continue;
       }
+      if (template.matches(
+              ".*/(bucket-exposure|settings|versioning|encryption|object-lock|tagging|cors)")
+          || template.matches("/api/v1/buckets/.*/(public-access-block|policy.*)")
+          || operation.equals("POST /api/v1/buckets/{name}")) {
+        // These need a database; see BucketSettingsIT.
+        continue;
+      }
       if (template.matches("/(admin/policy/retention|api/v1/imports|api/v1/login).*")) {
         // RetentionIT, ImportIT and LoginIT check these against a running node.
         continue;

@@ -51,6 +51,7 @@ class MessageCompatibilityTest {
           "contract.TreeMaintenanceContract$Verification",
           "contract.catalog.CatalogDirectoryContract$OriginReport",
           "contract.catalog.CatalogHealContract$HealResult",
+          "contract.model.BucketTags",
           "contract.origin.OriginContract$PartitionSummary",
           "contract.origin.OriginContract$ShardFinding",
           "contract.origin.OriginFileSyncContract$ChunkIndexStats",
@@ -58,7 +59,6 @@ class MessageCompatibilityTest {
           "core.bus.FailureBody",
           "core.bus.Heartbeat",
           "journal.PoolMembership",
-          "s3.handler.TaggingHandlers$BucketTags",
           "scan.task.ScanCheckpoint",
           "scan.task.ScanSpec");
 

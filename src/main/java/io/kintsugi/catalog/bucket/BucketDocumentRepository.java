@@ -17,7 +17,9 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -53,9 +55,12 @@ public final class BucketDocumentRepository {
            ORDER BY p.name DESC LIMIT 1)) found
       """;
 
-  private static final String UPSERT =
-      "INSERT INTO bucket_document (bucket, kind, content) VALUES ($1, $2, $3)"
-          + " ON CONFLICT (bucket, kind) DO UPDATE SET content = excluded.content";
+  private static final String INSERT =
+      "INSERT INTO bucket_document (bucket, kind, content) VALUES ($1, $2, $3) ON CONFLICT (bucket, kind)";
+  private static final String UPSERT = INSERT + " DO UPDATE SET content = excluded.content";
+  private static final String INSERT_IF_ABSENT = INSERT + " DO NOTHING";
+  private static final String LOCK_DOCUMENT =
+      "SELECT content FROM bucket_document WHERE bucket = $1 AND kind = $2 FOR UPDATE";
 
   private static final String DELETE_ALL =
       """
@@ -118,12 +123,42 @@ public final class BucketDocumentRepository {
     var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
     return db.inTransaction(tx ->
             lockOwner(tx, name, request.kind())
-                .compose(_ -> apply(tx, change))
+                .compose(_ -> applyIfUnchanged(tx, change, request.expectedContent()))
                 .compose(rows ->
                     rows.rowCount() == 0
                         ? Future.<Void>succeededFuture()
                         : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, change)))
         .map(_ -> new EmptyResponse());
+  }
+
+  /// An absent row cannot be locked, so a new document is inserted only if nobody else was faster.
+  private static Future<RowSet<Row>> applyIfUnchanged(
+      SqlConnection tx, BucketDocumentSet change, @Nullable String expected) {
+    if (expected == null) {
+      return apply(tx, change);
+    }
+    var bucket = change.bucket();
+    if (expected.isEmpty() && change.content() != null) {
+      return Database.run(tx, INSERT_IF_ABSENT, bucket, change.kind(), change.content())
+          .map(rows -> requireUnchanged(rows.rowCount() > 0, change, rows));
+    }
+    return Database.run(tx, LOCK_DOCUMENT, bucket, change.kind())
+        .compose(rows -> {
+          var present = rows.size() == 0 ? "" : rows.iterator().next().getString(0);
+          requireUnchanged(present.equals(expected), change, rows);
+          return rows.size() == 0 ? Future.succeededFuture(rows) : apply(tx, change);
+        });
+  }
+
+  private static RowSet<Row> requireUnchanged(
+      boolean unchanged, BucketDocumentSet change, RowSet<Row> rows) {
+    if (!unchanged) {
+      throw KintsugiException.of(
+          FailureCode.PRECONDITION_FAILED,
+          "Cannot change the %s of %s: it was modified concurrently"
+              .formatted(change.kind(), change.bucket()));
+    }
+    return rows;
   }
 
   /// Keeps the bucket or tree from being deleted, so that no document outlives it, and from

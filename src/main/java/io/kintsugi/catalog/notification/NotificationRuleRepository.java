@@ -9,9 +9,12 @@ import io.kintsugi.contract.notification.CatalogNotificationContract.BucketRules
 import io.kintsugi.contract.notification.CatalogNotificationContract.GetBucketRules;
 import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.contract.notification.NotificationRule;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.UntrustedText;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,13 +65,15 @@ final class NotificationRuleRepository {
           if (rows.size() == 0) {
             throw CatalogErrors.bucketNotFound(request.bucket());
           }
-          return new BucketRules(
-              request.bucket(),
-              rows.stream()
-                  .filter(row -> row.getString("target") != null)
-                  .map(NotificationRuleRepository::toRule)
-                  .toList());
+          return new BucketRules(request.bucket(), toRules(rows));
         });
+  }
+
+  private static List<NotificationRule> toRules(RowSet<Row> rows) {
+    return rows.stream()
+        .filter(row -> row.getString("target") != null)
+        .map(NotificationRuleRepository::toRule)
+        .toList();
   }
 
   static NotificationRule toRule(Row row) {
@@ -117,14 +122,33 @@ final class NotificationRuleRepository {
           if (!rows.iterator().next().getBoolean(0)) {
             throw CatalogErrors.bucketNotFound(bucket);
           }
+          return EventCollector.lock(tx);
+        })
+        .compose(_ -> requireUnchanged(tx, request))
+        .compose(_ -> {
           var writes = new ArrayList<Future<?>>();
-          writes.add(EventCollector.lock(tx));
           writes.add(deleteAll(tx, bucket));
           for (int i = 0; i < request.rules().size(); i++) {
             writes.add(insert(tx, bucket, i, request.rules().get(i)));
           }
           writes.add(EventCollector.adjustCursor(tx));
           return Future.join(writes);
+        });
+  }
+
+  private static Future<?> requireUnchanged(SqlConnection tx, BucketRules request) {
+    if (request.expected() == null) {
+      return Future.succeededFuture();
+    }
+    return Database.run(tx, FIND, request.bucket())
+        .map(rows -> {
+          if (!toRules(rows).equals(request.expected())) {
+            throw KintsugiException.of(
+                FailureCode.PRECONDITION_FAILED,
+                "Cannot change the notification rules of %s: they were modified concurrently"
+                    .formatted(request.bucket()));
+          }
+          return rows;
         });
   }
 

@@ -60,8 +60,17 @@ public final class CatalogAttributeContract {
   /// unless versioning is enabled.
   ///
   /// @param content at most 256 KiB, or null to remove the document
+  /// @param expectedContent unless null, the request fails with PRECONDITION_FAILED if the present
+  ///   document differs. The empty string stands for an absent one.
   public record SetBucketDocument(
-      String bucket, BucketDocumentKind kind, @Nullable String content) {}
+      String bucket,
+      BucketDocumentKind kind,
+      @Nullable String content,
+      @Nullable String expectedContent) {
+    public SetBucketDocument(String bucket, BucketDocumentKind kind, @Nullable String content) {
+      this(bucket, kind, content, null);
+    }
+  }
 
   /// Changes attributes of a version and returns the result. Fails like
   /// [CatalogContract.FindObject].

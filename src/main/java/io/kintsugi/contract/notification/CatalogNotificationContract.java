@@ -116,9 +116,18 @@ public final class CatalogNotificationContract {
   /// Fails with NOT_FOUND (`what=bucket`).
   public record GetBucketRules(String bucket) {}
 
-  public record BucketRules(String bucket, List<NotificationRule> rules) {
+  /// The rules of a bucket or tree.
+  ///
+  /// @param expected unless null, setting the rules fails with PRECONDITION_FAILED if the present
+  ///   ones differ
+  public record BucketRules(
+      String bucket, List<NotificationRule> rules, @Nullable List<NotificationRule> expected) {
     public BucketRules {
       rules = List.copyOf(rules);
+    }
+
+    public BucketRules(String bucket, List<NotificationRule> rules) {
+      this(bucket, rules, null);
     }
   }
 

@@ -11,6 +11,7 @@ import java.math.BigInteger;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// One operation of the OpenAPI document, with the schemas of its parameters and JSON body.
 public final class ApiOperation {
@@ -76,6 +77,11 @@ public final class ApiOperation {
   /// Returns the value of `x-permission`.
   public String permission() {
     return permission;
+  }
+
+  /// Returns the value of `x-bucket-action`, or null.
+  public @Nullable String bucketAction() {
+    return operation.getOpenAPIModel().getString("x-bucket-action");
   }
 
   /// Returns the value of `x-rate-limit`, by default `admin`.

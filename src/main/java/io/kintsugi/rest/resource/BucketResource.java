@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
@@ -173,7 +174,7 @@ public final class BucketResource {
     return limit;
   }
 
-  private static @Nullable ErasureLayout layout(@Nullable JsonFieldReader body) {
+  static @Nullable ErasureLayout layout(@Nullable JsonFieldReader body) {
     return body == null ? null : new ErasureLayout(body.requiredInt("k"), body.requiredInt("m"));
   }
 
@@ -196,9 +197,21 @@ public final class BucketResource {
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    return env.bus()
-        .request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name))
+    return requireMayDropQuota(httpRequest)
+        .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name)))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
+  }
+
+  private Future<?> requireMayDropQuota(RestRequest httpRequest) {
+    if (httpRequest.isFromAdministrator()) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
+        .map(bucket -> {
+          AccessPolicy.requireNoQuotaToDrop(bucket.name(), bucket.quota());
+          return bucket;
+        });
   }
 
   private Future<RestResponse> durability() {
@@ -309,7 +322,12 @@ public final class BucketResource {
         .put("otherwise_intact", uploads.otherwiseIntact());
   }
 
-  private Future<RestResponse> toResponse(int status, Bucket bucket) {
+  Future<RestResponse> toResponse(int status, Bucket bucket) {
+    return describe(bucket)
+        .map(body -> new RestResponse.Data(status, body, VersionEtags.etag(bucket.version())));
+  }
+
+  Future<JsonObject> describe(Bucket bucket) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .map(OriginContract.Origins::origins)
@@ -318,7 +336,7 @@ public final class BucketResource {
           var body = toJson(bucket);
           body.getJsonObject("remote_writes")
               .put("effect", RemoteWriteAdvice.describe(bucket, origins));
-          return new RestResponse.Data(status, body, VersionEtags.etag(bucket.version()));
+          return body;
         });
   }
 

@@ -1,15 +1,20 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.capacity.PoolCapacity.LayoutCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.json.JsonFieldReader;
+import io.kintsugi.rest.support.LayoutChoices;
 import io.kintsugi.rest.support.PoolPlan;
 import io.kintsugi.rest.support.PoolPlan.LayoutPlan;
 import io.kintsugi.rest.support.RestRequest;
@@ -27,6 +32,8 @@ public final class CapacityResource {
   /// Keeps the sum of all planned disks far from overflowing.
   private static final long MAX_DISK_BYTES = 1L << 53;
 
+  private record LayoutQuery(@Nullable String bucket, @Nullable ErasureLayout layout) {}
+
   private final RuntimeEnvironment env;
 
   public CapacityResource(RuntimeEnvironment env) {
@@ -36,6 +43,7 @@ public final class CapacityResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/pool/capacity", _ -> capacity()),
+        RestRoute.get("/api/v1/pool/layouts", this::compareLayouts),
         RestRoute.post("/api/v1/pool/plan", this::plan));
   }
 
@@ -45,6 +53,67 @@ public final class CapacityResource {
     var buckets = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
     return Future.all(space, buckets.otherwiseEmpty())
         .map(_ -> RestResponse.data(toJson(new PoolCapacity(space.result()), buckets.result())));
+  }
+
+  private Future<RestResponse> compareLayouts(RestRequest request) {
+    var query = request.query(CapacityResource::readLayoutQuery);
+    var name = query.bucket();
+    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var all = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var named =
+        name == null
+            ? Future.<Bucket>succeededFuture()
+            : env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(name));
+    return Future.all(space, all, named)
+        .map(_ ->
+            RestResponse.data(
+                compare(
+                    new PoolCapacity(space.result()),
+                    all.result().buckets(),
+                    named.result(),
+                    query.layout())));
+  }
+
+  private static LayoutQuery readLayoutQuery(JsonFieldReader query) {
+    boolean hasLayout = query.has("k") || query.has("m");
+    int k = hasLayout ? query.requiredInt("k") : 0;
+    int m = hasLayout ? query.requiredInt("m") : 0;
+    return new LayoutQuery(query.text("bucket"), k == 0 ? null : new ErasureLayout(k, m));
+  }
+
+  private static JsonObject compare(
+      PoolCapacity pool, List<Bucket> all, @Nullable Bucket bucket, @Nullable ErasureLayout other) {
+    var present = bucket == null ? pool.defaultLayout() : bucket.layout();
+    var next = bucket == null ? null : new LayoutAdvisor(pool, all, false).findNext(bucket);
+    var automatic = next == null ? present : next;
+    var required =
+        List.of(pool.defaultLayout(), present, automatic, other == null ? present : other);
+    var layouts = LayoutChoices.select(pool, required);
+    return JsonObject.of(
+        "automatic",
+        describeChoice(pool, bucket, automatic),
+        "layouts",
+        layouts.stream().map(layout -> describeChoice(pool, bucket, layout)).toList());
+  }
+
+  private static JsonObject describeChoice(
+      PoolCapacity pool, @Nullable Bucket bucket, ErasureLayout layout) {
+    var topology = pool.topology();
+    var stored = new BucketLayout(layout, BucketLayout.Kind.DEGRADE);
+    return new JsonObject()
+        .put("k", layout.k())
+        .put("m", layout.m())
+        .put("fits", LayoutChoices.fits(pool, layout))
+        .put(
+            "survives_group_losses",
+            topology.hasGroups()
+                ? Integer.valueOf(topology.countSurvivedGroupLosses(layout))
+                : null)
+        .put("usable_bytes", toBytes(pool.free(stored).usableBytes()))
+        .put("holds_bucket", bucket == null || pool.load(bucket, layout, false) <= 1)
+        .put(
+            "lowers_protection",
+            bucket != null && topology.lowersProtection(bucket.layout(), layout));
   }
 
   private Future<RestResponse> plan(RestRequest request) {

@@ -14,6 +14,7 @@ import io.kintsugi.contract.notification.NotificationContract;
 import io.kintsugi.contract.notification.NotificationContract.TargetChange;
 import io.kintsugi.contract.notification.NotificationContract.TestTarget;
 import io.kintsugi.contract.notification.NotificationRule;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.rest.json.JsonFieldReader;
@@ -21,10 +22,12 @@ import io.kintsugi.rest.support.AlertJson;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.SettingRevisions;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// REST endpoints for the targets and rules of bucket notifications.
 public final class NotificationResource {
@@ -109,8 +112,13 @@ public final class NotificationResource {
 
   private Future<RestResponse> getRules(String bucket) {
     return bus.request(CatalogNotificationContract.GET_BUCKET_RULES, new GetBucketRules(bucket))
-        .map(stored -> stored.rules().stream().map(NotificationResource::toJson).toList())
-        .map(rules -> RestResponse.data(new JsonObject().put("rules", rules)));
+        .map(stored ->
+            RestResponse.data(
+                JsonObject.of(
+                    "rules",
+                    stored.rules().stream().map(NotificationResource::toJson).toList(),
+                    "revision",
+                    SettingRevisions.of(JsonCodec.encodeToString(stored)))));
   }
 
   private Future<RestResponse> setRules(RestRequest httpRequest) {
@@ -118,8 +126,21 @@ public final class NotificationResource {
     var rules =
         httpRequest.body(fields ->
             fields.objects("rules").stream().map(NotificationResource::readRule).toList());
-    return bus.request(CatalogNotificationContract.SET_BUCKET_RULES, new BucketRules(bucket, rules))
+    var revision = httpRequest.body(fields -> Optional.ofNullable(fields.text("revision")));
+    return revision
+        .map(expected -> toConditionalChange(bucket, rules, expected))
+        .orElseGet(() -> Future.succeededFuture(new BucketRules(bucket, rules)))
+        .compose(change -> bus.request(CatalogNotificationContract.SET_BUCKET_RULES, change))
         .compose(_ -> getRules(bucket));
+  }
+
+  private Future<BucketRules> toConditionalChange(
+      String bucket, List<NotificationRule> rules, String revision) {
+    return bus.request(CatalogNotificationContract.GET_BUCKET_RULES, new GetBucketRules(bucket))
+        .map(stored -> {
+          SettingRevisions.require(revision, JsonCodec.encodeToString(stored));
+          return new BucketRules(bucket, rules, stored.rules());
+        });
   }
 
   private static NotificationRule readRule(JsonFieldReader fields) {

@@ -15,6 +15,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.rest.json.JsonFieldReader;
 import io.kintsugi.rest.json.ResponseEnvelope;
+import io.kintsugi.rest.support.BucketSettingAccess;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -68,19 +69,39 @@ public final class RetentionResource {
   }
 
   private Future<RestResponse> put(RestRequest request, @Nullable String bucket) {
-    return env.bus()
-        .request(RetentionContract.CHANGE_RETENTION_POLICY, readChange(request, bucket))
+    var change = readChange(request, bucket);
+    var authorized =
+        request.isFromAdministrator() ? Future.succeededFuture() : authorize(request, change);
+    return authorized
+        .compose(_ -> env.bus().request(RetentionContract.CHANGE_RETENTION_POLICY, change))
         .map(policy -> toResponse(policy, bucket));
   }
 
   private Future<RestResponse> dryRun(RestRequest request, @Nullable String bucket) {
-    return env.bus()
-        .request(RetentionContract.DRY_RUN, readChange(request, bucket))
-        .map(RetentionResource::toResponse);
+    var change = readChange(request, bucket);
+    var showsKeys =
+        request.isFromAdministrator()
+            ? Future.succeededFuture(true)
+            : authorize(request, change).map(BucketSettingAccess::mayListEverything);
+    return showsKeys.compose(shown ->
+        env.bus()
+            .request(RetentionContract.DRY_RUN, change)
+            .map(report -> toResponse(report, shown ? report.examples() : List.of())));
+  }
+
+  /// Applies the checks of PutBucketLifecycleConfiguration to someone who manages only the bucket.
+  private Future<BucketSettingAccess> authorize(RestRequest request, ChangeRetentionPolicy change) {
+    return BucketSettingAccess.load(env, request)
+        .map(access -> {
+          access.requireLifecycleRules(requireNonNullElse(change.rules(), List.of()));
+          return access;
+        });
   }
 
   private Future<RestResponse> sweep(RpcMethod<SweepRequest, SweepReport> method) {
-    return env.bus().request(method, new SweepRequest()).map(RetentionResource::toResponse);
+    return env.bus()
+        .request(method, new SweepRequest())
+        .map(report -> toResponse(report, report.examples()));
   }
 
   private static ChangeRetentionPolicy readChange(RestRequest request, @Nullable String bucket) {
@@ -149,7 +170,7 @@ public final class RetentionResource {
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
   }
 
-  private static RestResponse toResponse(SweepReport report) {
+  private static RestResponse toResponse(SweepReport report, List<ExpiredItem> examples) {
     var totals = new JsonObject();
     report
         .totals()
@@ -166,7 +187,7 @@ public final class RetentionResource {
             .put("buckets_total", report.bucketsTotal())
             .put("examined", report.examined())
             .put("expired", totals)
-            .put("examples", report.examples().stream().map(RetentionResource::toJson).toList())
+            .put("examples", examples.stream().map(RetentionResource::toJson).toList())
             .put("error", report.error()));
   }
 

@@ -95,6 +95,7 @@ public final class SessionResource {
         .put("permissions", permissions)
         .put("grants", grants)
         .put("signed_in", !TokenAuthenticator.isLoopbackAdministrator(principal))
+        .put("has_policies", principal.hasPolicies())
         .put("version", version);
   }
 }

@@ -2,7 +2,10 @@ package io.kintsugi.rest.support;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.authorization.AccessPolicy;
+import io.kintsugi.authorization.ConditionValues;
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.ValidationErrors;
@@ -37,6 +40,9 @@ public final class RestRequest {
 
   /// The key under which the routing context holds the [MonitoredRequest].
   public static final String MONITORED_KEY = "monitored";
+
+  /// The key under which the routing context holds the supplier of [#conditionValues].
+  public static final String CONDITIONS_KEY = "conditions";
 
   /// The key under which the routing context holds the body limit, for the error message.
   public static final String BODY_LIMIT_KEY = "body.limit";
@@ -159,6 +165,16 @@ public final class RestRequest {
   /// Returns the caller's latest rights in the bucket or tree of a data route.
   public BucketAccess access() {
     return requireNonNull(requireNonNull(context).get(ACCESS_KEY));
+  }
+
+  public boolean isFromAdministrator() {
+    return principal != null && AccessPolicy.allows(principal, Permission.ADMIN);
+  }
+
+  /// Returns the client's address and the other values that policy conditions see.
+  ConditionValues conditionValues() {
+    return requireNonNull(requireNonNull(context).<Supplier<ConditionValues>>get(CONDITIONS_KEY))
+        .get();
   }
 
   /// Reads the query parameters, with the defaults of the OpenAPI document applied.

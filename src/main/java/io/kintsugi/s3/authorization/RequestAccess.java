@@ -10,6 +10,7 @@ import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.authorization.BucketAcl;
 import io.kintsugi.authorization.ConditionKeys;
 import io.kintsugi.authorization.ConditionValues;
+import io.kintsugi.authorization.LifecycleAuthorization;
 import io.kintsugi.authorization.PolicyEvaluation;
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.contract.TreeContract;
@@ -25,7 +26,6 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.TagSet;
 import io.kintsugi.web.auth.HttpConditionValues;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -197,35 +197,9 @@ public final class RequestAccess {
   /// deleting. A caller who may replace the bucket policy could lift its Deny, and is exempt from
   /// it.
   public void requireLifecycleRules(String bucket, List<RetentionRule> lifecycle) {
-    var replace = new RequiredAccess(S3Action.PUT_BUCKET_POLICY, bucket, null, null);
-    var binding =
-        decide(new Check(replace, rules), null).isAllowed() ? BucketAccessRules.DEFAULT : rules;
-    expectEntries(lifecycle.size());
-    for (var rule : lifecycle) {
-      for (var action : actionsOf(rule)) {
-        var request = new AccessRequest(principal, action, bucket, rule.prefix(), http, evaluation);
-        if (rule.enabled() && binding.mayDenyUnder(request)) {
-          throw S3GatewayException.of(
-              S3ErrorCode.ACCESS_DENIED,
-              "A policy denies %s for keys that the rule %s covers."
-                  .formatted(action.policyName(), rule.id()));
-        }
-      }
-    }
-  }
-
-  private static List<S3Action> actionsOf(RetentionRule rule) {
-    var actions = new ArrayList<S3Action>();
-    if (rule.expireAfterMillis() != null || rule.expireAt() != null) {
-      actions.add(S3Action.DELETE_OBJECT);
-    }
-    if (rule.noncurrentAfterMillis() != null || rule.removeDeleteMarkers()) {
-      actions.add(S3Action.DELETE_OBJECT_VERSION);
-    }
-    if (rule.abortUploadsAfterMillis() != null) {
-      actions.add(S3Action.ABORT_MULTIPART_UPLOAD);
-    }
-    return actions;
+    var replace =
+        new AccessRequest(principal, S3Action.PUT_BUCKET_POLICY, bucket, null, http, evaluation);
+    LifecycleAuthorization.requireNotDenied(rules, replace, lifecycle);
   }
 
   /// Repeats the decision with the ACL that the request sets, in whatever form. Throws

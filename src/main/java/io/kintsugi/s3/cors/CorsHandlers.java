@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles Get, Put and DeleteBucketCors for regular and trees.
 public final class CorsHandlers {
-  private static final int MAX_DOCUMENT_BYTES = 64 * 1024;
+  static final int MAX_DOCUMENT_BYTES = 64 * 1024;
 
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;

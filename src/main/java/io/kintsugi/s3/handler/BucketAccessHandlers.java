@@ -5,8 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.authorization.AccessControlList;
 import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.authorization.BucketAcl;
-import io.kintsugi.authorization.BucketPolicy;
-import io.kintsugi.authorization.BucketPolicyParser;
+import io.kintsugi.authorization.BucketPolicyValidator;
 import io.kintsugi.authorization.ObjectOwnership;
 import io.kintsugi.authorization.PublicAccessBlock;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -22,19 +21,13 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
-import io.vertx.core.buffer.Buffer;
-import io.vertx.core.json.DecodeException;
-import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /// Handles the policy, ACL, public access block and ownership controls of buckets and trees.
 public final class BucketAccessHandlers {
-  private static final int MAX_POLICY_BYTES = 20 * 1024;
   private static final String BLOCK_ROOT = "PublicAccessBlockConfiguration";
   private static final String OWNERSHIP_ROOT = "OwnershipControls";
   static final String OWNERSHIP_HEADER = "x-amz-object-ownership";
@@ -63,7 +56,7 @@ public final class BucketAccessHandlers {
                   context,
                   ObjectAclHandlers.MAX_DOCUMENT_BYTES,
                   true,
-                  body -> hasNoStatements(body) ? "" : validatePolicy(bucket, body, rules))
+                  body -> validatePolicy(bucket, body, rules))
               .compose(text ->
                   text.isEmpty()
                       ? documents.remove(bucket, BucketDocumentKind.POLICY)
@@ -130,35 +123,14 @@ public final class BucketAccessHandlers {
         .map(initial);
   }
 
-  /// Clients of MinIO make a bucket private with an empty list of statements.
-  private static boolean hasNoStatements(byte[] body) {
-    try {
-      var policy = new JsonObject(Buffer.buffer(body));
-      return new JsonArray().equals(policy.getValue("Statement"))
-          && Set.of("Version", "Id", "Statement").containsAll(policy.fieldNames());
-    } catch (DecodeException _) {
-      return false;
-    }
-  }
-
+  /// Returns the empty string if the policy is to be removed.
   private static String validatePolicy(String bucket, byte[] body, BucketAccessRules rules) {
-    if (body.length > MAX_POLICY_BYTES) {
-      throw S3GatewayException.of(
-          S3ErrorCode.MALFORMED_POLICY, "The policy exceeds " + MAX_POLICY_BYTES + " bytes.");
-    }
     var text = new String(body, UTF_8);
-    BucketPolicy policy;
     try {
-      policy = BucketPolicyParser.parse(bucket, text);
+      return BucketPolicyValidator.validate(bucket, text, rules) == null ? "" : text;
     } catch (IllegalArgumentException e) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_POLICY, e.getMessage() + ".");
     }
-    if (policy.isPublic() && rules.blocks(PublicAccessBlock.Flag.BLOCK_PUBLIC_POLICY)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED,
-          "Public policies are blocked by the BlockPublicPolicy setting.");
-    }
-    return text;
   }
 
   private static Future<Void> getBlock(S3RequestContext context, BucketAccessRules rules) {

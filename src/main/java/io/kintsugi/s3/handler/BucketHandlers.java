@@ -221,20 +221,13 @@ public final class BucketHandlers {
         .mapEmpty();
   }
 
-  /// An owner could otherwise remove a quota by deleting the bucket and creating it again.
   private Future<?> requireMayDropQuota(Principal principal, String bucket) {
     if (AccessPolicy.allows(principal, Permission.ADMIN)) {
       return Future.succeededFuture();
     }
     return find(bucket)
         .map(found -> {
-          if (found.quota().hasLimit()) {
-            throw S3GatewayException.of(
-                S3ErrorCode.ACCESS_DENIED,
-                "Cannot delete bucket "
-                    + bucket
-                    + ": it has a quota. Ask an administrator to delete it or to remove the quota.");
-          }
+          AccessPolicy.requireNoQuotaToDrop(bucket, found.quota());
           return found;
         });
   }

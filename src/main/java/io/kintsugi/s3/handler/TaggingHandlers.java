@@ -3,8 +3,8 @@ package io.kintsugi.s3.handler;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.model.BucketTags;
 import io.kintsugi.contract.model.VersionAttributes;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
 import io.kintsugi.s3.http.BufferedRequestBody;
@@ -24,9 +24,6 @@ public final class TaggingHandlers {
   /// Fits the longest tags of a bucket even if every character is a character reference.
   private static final int MAX_DOCUMENT_BYTES = 256 * 1024;
 
-  /// The stored form of a bucket's tags.
-  record BucketTags(Map<String, String> tags) {}
-
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;
 
@@ -40,9 +37,7 @@ public final class TaggingHandlers {
     if (document == null) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_TAG_SET);
     }
-    context
-        .exchange()
-        .respond(200, TagSet.toXml(JsonCodec.decode(document, BucketTags.class).tags()));
+    context.exchange().respond(200, TagSet.toXml(BucketTags.decode(document).tags()));
     return Future.succeededFuture();
   }
 
@@ -56,7 +51,7 @@ public final class TaggingHandlers {
   }
 
   static String toDocument(Map<String, String> bucketTags) {
-    return JsonCodec.encodeToString(new BucketTags(bucketTags));
+    return new BucketTags(bucketTags).encode();
   }
 
   public Future<Void> deleteBucketTags(S3RequestContext context, String bucket) {

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.contract.model.BucketTags;
 import io.kintsugi.contract.model.TagRules;
 import io.kintsugi.core.Pure;
 import java.net.URLDecoder;
@@ -14,7 +15,7 @@ public final class TagSet {
   public static final String HEADER = "x-amz-tagging";
   public static final String ROOT = "Tagging";
   public static final int MAX_OBJECT_TAGS = TagRules.MAX_OBJECT_TAGS;
-  public static final int MAX_BUCKET_TAGS = 50;
+  public static final int MAX_BUCKET_TAGS = BucketTags.MAX_TAGS;
 
   private TagSet() {}
 

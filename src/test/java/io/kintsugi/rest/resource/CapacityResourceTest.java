@@ -55,6 +55,32 @@ class CapacityResourceTest extends RestFixture {
   }
 
   @Test
+  void layoutsAreComparedWithThatOfTheBucket() {
+    givenBucket("1+2", LayoutMode.FIXED);
+    stubs.respondWith(
+        CatalogContract.GET_BUCKET, bucket("user-uploads", "1+2", LayoutMode.FIXED, 120));
+    var response = client.get("/api/v1/pool/layouts?bucket=user-uploads&k=3&m=2");
+    openApi.assertConforms("GET", "/api/v1/pool/layouts", 200, response.json());
+    var layouts = response.data().getJsonArray("layouts");
+    assertThat(layouts.stream().map(JsonObject.class::cast))
+        .map(layout ->
+            "%s+%s fits=%s lowers=%s"
+                .formatted(
+                    layout.getValue("k"),
+                    layout.getValue("m"),
+                    layout.getValue("fits"),
+                    layout.getValue("lowers_protection")))
+        .containsExactly(
+            "2+1 fits=true lowers=true",
+            "3+2 fits=false lowers=false",
+            "1+2 fits=true lowers=false");
+    assertThat(layouts.getJsonObject(0).getLong("usable_bytes"))
+        .isCloseTo(80 * GB, withinPercentage(1));
+    assertThat(layouts.getJsonObject(2).getBoolean("holds_bucket")).isFalse();
+    assertThat(client.get("/api/v1/pool/layouts?k=3").status()).isEqualTo(400);
+  }
+
+  @Test
   void addedDisksRaiseTheToleranceOfAutomaticBuckets() {
     givenBucket("2+1", LayoutMode.AUTO);
     var layout = firstLayout(plan("{'add':[{'size':'100GB'},{'size':'100GB'}]}"));

@@ -1,64 +1,150 @@
-import { html } from '../lib.js';
-import { can, request, url, useResource } from '../api.js';
+import { html, useState } from '../lib.js';
+import { can, request, session, url, useResource } from '../api.js';
 import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time } from '../components.js';
 import * as format from '../format.js';
+import { LayoutPicker, readLayout } from './bucket-layout.js';
+import { BucketSettings, PublicMark } from './bucket-settings.js';
 import { ObjectBrowser } from './objects.js';
 import { Tolerance, layoutName } from './overview.js';
+import { CreateTreeDialog, NAME_RULE, describeSource } from './trees.js';
 
-function CreateBucketDialog() {
-  async function create({ name, k, m, ...settings }) {
-    const path = url`/api/v1/buckets/${name}`;
-    // PUT would change the settings of an existing bucket.
-    if (await request('GET', path).catch((error) => (error.status === 404 ? null : Promise.reject(error)))) {
-      throw new Error(`The bucket ${name} already exists.`);
-    }
-    await request('PUT', path, k == null && m == null ? settings : { ...settings, layout: { k, m } });
+const PAGE_SIZE = 50;
+
+/** @param onCreated is given the name of the new bucket */
+export function CreateBucketDialog({ onCreated }) {
+  const [locks, setLocks] = useState(false);
+  const [choosesLayout, setChoosesLayout] = useState(false);
+  async function create({ name, versioning, object_lock, encryption, ...values }) {
+    const layout = readLayout(values);
+    await request('POST', url`/api/v1/buckets/${name}`, { versioning, object_lock, encryption, layout: layout === 'auto' ? undefined : layout });
+    onCreated?.(name);
   }
   return html`
     <${FormDialog} title="Create a bucket" submitLabel="Create" done="Bucket created" onSubmit=${create}>
-      <${Field} name="name" label="Name" required help="3 to 63 lower-case letters, digits, dots and hyphens." />
-      <${Field} half name="k" label="Data shards" type="number" min="1" max="16" placeholder="Automatic" />
-      <${Field} half name="m" label="Parity shards" type="number" min="0" max="8" placeholder="Automatic" help="The number of losses to survive." />
-      <${Field} name="class" label="Class" options=${['standard', 'important', 'critical']} help="Determines the heal priority." />
+      <${Field} name="name" label="Name" required ...${NAME_RULE} />
+      <${Field} name="versioning" type="checkbox" label="Versioning" help="Keeps overwritten and deleted objects, so that they can be restored." />
+      <${Field} name="object_lock" type="checkbox" label="Object Lock" onChange=${(event) => setLocks(event.target.checked)}
+        help=${html`Lets versions be locked against deletion. ${locks && html`<strong>It includes versioning, and neither can ever be turned off.</strong>`}`} />
+      <${Field} name="encryption" type="checkbox" label="Encryption" help="Encrypts objects with the cluster key before they are stored." />
+      ${can('admin') && (choosesLayout ? html`<${LayoutPicker} />` : html`
+        <div class="full actions">
+          <span class="detail">The layout follows the pool.</span>
+          <button type="button" class="btn btn-sm btn-default" onClick=${() => setChoosesLayout(true)}>Compare layouts</button>
+        </div>`)}
+    <//>`;
+}
+
+/** Access policies are not known here, so a user who has some is offered the dialog and may be refused. */
+function mayCreateBuckets() {
+  const { grants, has_policies: hasPolicies } = session.get();
+  return can('admin') || hasPolicies || Object.values(grants).includes('owner');
+}
+
+function owns(bucket) {
+  const covers = (name) => (name.endsWith('*') ? bucket.startsWith(name.slice(0, -1)) : name === bucket);
+  return Object.entries(session.get().grants).some(([name, level]) => level === 'owner' && covers(name));
+}
+
+const routeOf = ({ name, tree }) => (tree ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`);
+
+/** A table of buckets or trees, one page at a time, in which the public ones are marked. */
+function PagedList({ heading, rows, columns, empty }) {
+  const [wanted, setPage] = useState(0);
+  const lastPage = Math.max(0, Math.ceil(rows.length / PAGE_SIZE) - 1);
+  const page = Math.min(wanted, lastPage);
+  const shown = rows.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+  const exposure = useResource(shown.length ? url`/api/v1/bucket-exposure?names=${shown.map(({ name }) => name)}` : null);
+  const title = (row) => html`
+    <a class="name" href=${routeOf(row)}><${Icon} name=${row.tree ? 'diagram-3' : 'bucket'} /> ${row.name}</a>
+    ${exposure.data?.public.includes(row.name) && html` <${PublicMark} />`}<${Detail}>${row.warning}<//>`;
+  const settings = (row) => (can('monitoring:read') || owns(row.name)) && html`
+    <a class="btn btn-sm btn-default" href="${routeOf(row)}&settings=general" aria-label="Settings of ${row.name}">Settings</a>`;
+  const turn = (label, target) =>
+    html`<button class="btn btn-sm btn-default" disabled=${target < 0 || target > lastPage} onClick=${() => setPage(target)}>${label}</button>`;
+  return html`
+    ${exposure.error && html`<div class="outdated">Could not find out which are public. ${exposure.error.message}</div>`}
+    <${Table} rows=${shown} columns=${[[heading, title], ...columns, ['', settings, 'row-actions']]} rowKey=${({ name }) => name} empty=${empty} />
+    ${lastPage > 0 && html`
+      <footer class="actions">
+        ${turn('Previous', page - 1)}${turn('Next', page + 1)}
+        <span class="detail">${page * PAGE_SIZE + 1} to ${page * PAGE_SIZE + shown.length} of ${format.count(rows.length)}</span>
+      </footer>`}`;
+}
+
+const CREATED = ['Created', (row) => html`<${Time} value=${row.created_at} />`];
+const NoMatch = () => html`<${Empty} icon="search" title="No name matches" />`;
+const matching = (rows, filter) => rows.filter(({ name }) => name.includes(filter));
+
+/** Everything, for a user who may monitor the system. */
+function AllBuckets({ filter }) {
+  const buckets = useResource('/api/v1/buckets', ['task', 'storage']);
+  const trees = useResource('/api/v1/trees');
+  const reports = useResource('/api/v1/durability', ['task', 'storage']).data?.buckets;
+  const report = (bucket) => reports?.find((entry) => entry.bucket === bucket.name);
+  const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
+  const layout = (bucket) => (bucket.strategy === 'Replicated'
+    ? 'Copies'
+    : html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Automatic'}<//>`);
+  const columns = [
+    ['Layout', layout],
+    ['Objects', (bucket) => withLimit(format.count, bucket.usage.objects, bucket.quota?.max_objects), 'number'],
+    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number'],
+    ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING)],
+    ['Versioning', (bucket) => bucket.versioning ?? 'Off'],
+    CREATED,
+  ];
+  const treeColumns = [
+    ['Directories', (tree) => tree.sources.map(describeSource).join(', '), 'wraps'],
+    ['Access', (tree) => (tree.writes ? 'Read and write' : 'Read only')],
+    CREATED,
+  ];
+  const none = html`<${Empty} icon="bucket" title="No buckets">Create one here or with any S3 client.<//>`;
+  return html`
+    <${Card} id="buckets">
+      <${Loaded} resource=${buckets}>
+        ${(data) => html`
+          <${PagedList} key=${filter} heading="Bucket" rows=${matching(data.buckets, filter)} columns=${columns}
+            empty=${data.buckets.length ? html`<${NoMatch} />` : none} />`}
+      <//>
+    <//>
+    ${(trees.error || trees.data?.trees.length > 0) && html`
+      <${Card} title="Trees" id="trees">
+        <${Loaded} resource=${trees}>
+          ${(data) => html`
+            <${PagedList} key=${filter} heading="Tree" rows=${matching(data.trees, filter).map((tree) => ({ ...tree, tree: true }))}
+              columns=${treeColumns} empty=${html`<${NoMatch} />`} />`}
+        <//>
+      <//>`}`;
+}
+
+/** What a user without the monitoring permission can use. */
+function OwnBuckets({ filter }) {
+  const buckets = useResource('/api/v1/session/buckets');
+  const none = html`<${Empty} icon="bucket" title="No buckets">You have not been given access to an existing bucket.<//>`;
+  return html`
+    <${Card} id="buckets">
+      <${Loaded} resource=${buckets}>
+        ${(data) => html`
+          <${PagedList} key=${filter} heading="Bucket" rows=${matching(data.buckets, filter)} columns=${[CREATED]}
+            empty=${data.buckets.length ? html`<${NoMatch} />` : none} />`}
+      <//>
     <//>`;
 }
 
 function BucketList() {
-  const buckets = useResource('/api/v1/buckets', ['task', 'storage']);
-  const trees = useResource('/api/v1/trees').data?.trees ?? [];
-  const reports = useResource('/api/v1/durability', ['task', 'storage']).data?.buckets;
-  const report = (bucket) => reports?.find((entry) => entry.bucket === bucket.name);
-  const link = (href, name) => html`<a class="name" href=${href}><${Icon} name="bucket" /> ${name}</a>`;
-  const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
-  const columns = [
-    ['Bucket', ({ name, warning }) => html`${link(url`#/buckets?bucket=${name}`, name)}<${Detail}>${warning}<//>`],
-    ['Layout', (bucket) => html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Follows the pool'}<//>`],
-    ['Class', (bucket) => format.words(bucket.class)],
-    ['Objects', (bucket) => withLimit(format.count, bucket.usage.objects, bucket.quota?.max_objects), 'number'],
-    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number'],
-    ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING)],
-    ['Created', (bucket) => html`<${Time} value=${bucket.created_at} />`],
-  ];
-  const treeColumns = [
-    ['Bucket', ({ name }) => link(url`#/buckets?tree=${name}`, name)],
-    ['Origins', (tree) => tree.sources.map((source) => source.origin).join(', ')],
-    ['Access', (tree) => (tree.writes ? 'Read and write' : 'Read only')],
-  ];
+  const [filter, setFilter] = useState('');
   return html`
-    <${PageHeader} title="Buckets" subtitle="Browse objects and see where their shards are">
-      ${can('admin') && html`<${DialogButton} style="btn-primary" dialog=${html`<${CreateBucketDialog} />`}><${Icon} name="plus-lg" /> Create bucket<//>`}
+    <${PageHeader} title="Buckets" subtitle="Browse objects, and set how they are protected and shared">
+      <input class="form-control w-auto" type="search" name="filter" aria-label="Filter by name" placeholder="Filter by name" autocomplete="off"
+        onInput=${(event) => setFilter(event.target.value.trim().toLowerCase())} />
+      ${can('admin') && html`<${DialogButton} style="btn-default" dialog=${html`<${CreateTreeDialog} />`}>Create tree<//>`}
+      ${mayCreateBuckets() && html`
+        <${DialogButton} style="btn-primary" dialog=${html`<${CreateBucketDialog} />`}><${Icon} name="plus-lg" /> Create bucket<//>`}
     <//>
-    <${Card}>
-      <${Loaded} resource=${buckets}>
-        ${(data) => html`
-          <${Table} rows=${data.buckets} columns=${columns} rowKey=${(bucket) => bucket.name}
-            empty=${html`<${Empty} icon="bucket" title="No buckets">Create one here or with any S3 client.<//>`} />`}
-      <//>
-    <//>
-    ${trees.length > 0 && html`<${Card} title="Trees"><${Table} rows=${trees} columns=${treeColumns} /><//>`}`;
+    <${can('monitoring:read') ? AllBuckets : OwnBuckets} filter=${filter} />`;
 }
 
 export function BucketsPage({ query }) {
   if (!query.get('bucket') && !query.get('tree')) return html`<${BucketList} />`;
-  return html`<${ObjectBrowser} query=${query} />`;
+  return html`<${query.has('settings') ? BucketSettings : ObjectBrowser} query=${query} />`;
 }

@@ -1,13 +1,29 @@
 import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
-import { ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, Icon, Loaded, PageHeader, Status, Table, Time, closeDialog, toast } from '../components.js';
+import {
+  ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, Loaded, PageHeader, Status, Table, Time,
+  closeDialog, toast,
+} from '../components.js';
+import { parseIfEdited, replaceEntry, textIfEdited } from '../edits.js';
 import * as format from '../format.js';
 
-const GLOBAL = '/admin/policy/retention';
-const SWEEP = `${GLOBAL}/sweep`;
 const MAX_EXAMPLES = 5;
-const AGES = [['expire_after', 'Objects'], ['noncurrent_after', 'Noncurrent versions'], ['abort_uploads_after', 'Unfinished uploads']];
+const AGES = [['expire_after', 'Objects'], ['noncurrent_after', 'Old versions'], ['abort_uploads_after', 'Unfinished uploads']];
 const HISTORY = [['finished_tasks', 'Finished tasks'], ['alerts', 'Resolved alerts'], ['audit', 'Audit entries'], ['metrics', 'Metrics']];
+
+/** The calls for the global policy. */
+const GLOBAL = {
+  load: () => request('GET', '/admin/policy/retention'),
+  preview: (change) => request('POST', '/admin/policy/retention/dry-run', change),
+  save: (change) => request('PUT', '/admin/policy/retention', change),
+};
+
+/** The calls for a bucket's own rules, which S3 clients see as its lifecycle configuration. */
+const scopeOf = (bucket) => ({
+  load: () => request('GET', url`/admin/policy/retention/buckets/${bucket}`),
+  preview: (change) => request('POST', url`/admin/policy/retention/buckets/${bucket}/dry-run`, change),
+  save: (change) => request('PUT', url`/admin/policy/retention/buckets/${bucket}`, change),
+});
 
 function describeTotals(sweep) {
   const totals = Object.entries(sweep.expired).filter(([, total]) => total.count > 0);
@@ -23,23 +39,32 @@ const Preview = ({ sweep }) => html`
     ${sweep.examples.slice(0, MAX_EXAMPLES).map((item) => html`<${Detail}>${item.bucket}/${item.key}<//>`)}
   </div>`;
 
-/** Offers to save a change only after its dry run. Editing a field discards the dry run. */
-function ChangeDialog({ title, path, policy, toChange, children }) {
+/**
+ * Offers to save a change only after its dry run, which an edit of a field or of the policy makes void.
+ *
+ * @param toChange is given the form's values and the latest policy
+ */
+function ChangeDialog({ title, scope, toChange, children }) {
   const [preview, setPreview] = useState();
   async function submit(values, action) {
-    const change = { version: policy.version, ...toChange(values) };
+    const policy = await scope.load();
+    const change = { version: policy.version, ...toChange(values, policy) };
     if (action === 'save' && JSON.stringify(change) === JSON.stringify(preview.change)) {
-      await request('PUT', path, change);
+      await scope.save(change);
       closeDialog();
-      toast('Retention policy saved');
+      toast('Saved');
     } else {
-      setPreview({ change, sweep: await request('POST', `${path}/dry-run`, change) });
+      setPreview({ change, sweep: await scope.preview(change) });
+      if (action === 'save') throw new Error('Someone else has changed the rules. The preview now includes that; check it and save again.');
     }
   }
+  const actions = html`
+    ${preview && html`<button class="btn btn-danger" value="save">Save</button>`}
+    <button type="button" class="btn btn-default" onClick=${closeDialog}>Cancel</button>`;
   return html`
     <${Dialog} title=${title}>
       <div onInput=${() => setPreview(undefined)}>
-        <${Form} submitLabel="Preview" onSubmit=${submit} extraActions=${preview && html`<button class="btn btn-danger" value="save">Save</button>`}>
+        <${Form} submitLabel="Preview" onSubmit=${submit} extraActions=${actions}>
           ${children}
           ${preview && html`<${Preview} sweep=${preview.sweep} />`}
         <//>
@@ -47,27 +72,61 @@ function ChangeDialog({ title, path, policy, toChange, children }) {
     <//>`;
 }
 
-const otherRules = (policy, rule) => policy.rules.filter((other) => other !== rule);
+/** A bare number means days. */
+const parseAge = (text) => text?.trim().replace(/^\d+$/, '$&d');
 
-const RuleDialog = ({ path, policy, rule = { enabled: true } }) => html`
-  <${ChangeDialog} title=${rule.id ? `Rule ${rule.id}` : 'Add a rule'} path=${path} policy=${policy}
-    toChange=${(values) => ({ rules: [...otherRules(policy, rule), { prefix: '', filter: rule.filter, ...values }] })}>
-    <${Field} half name="id" label="Name" required value=${rule.id} />
-    <${Field} half name="prefix" label="Key prefix" value=${rule.prefix} placeholder="Every key" />
-    ${AGES.map(([name, label]) => html`<${Field} half name=${name} label="${label} expire after" value=${rule[name]} placeholder="Never; for example 30d" />`)}
-    <${Field} half name="expire_at" label="Or objects expire from" value=${rule.expire_at} placeholder="For example 2030-01-01T00:00:00Z" />
-    <${Field} half name="keep_noncurrent" label="Noncurrent versions to keep" type="number" min="0" max="100" value=${rule.keep_noncurrent} placeholder="0" />
-    <${Field} name="remove_delete_markers" label="Remove delete markers that hide nothing" type="checkbox" value=${rule.remove_delete_markers} />
-    <${Field} name="enabled" label="Enabled" type="checkbox" value=${rule.enabled} />
-  <//>`;
+function RuleDialog({ scope, original }) {
+  const rule = original ?? { enabled: true };
+  const { tags, larger_than: larger, smaller_than: smaller } = rule.filter ?? {};
+  const size = (bytes) => (bytes === undefined ? '' : format.bytes(bytes));
+  const date = rule.expire_at?.slice(0, 10);
+  const toRule = (values) => ({
+    id: textIfEdited(values.id, rule.id),
+    enabled: values.enabled,
+    prefix: textIfEdited(values.prefix, rule.prefix),
+    ...Object.fromEntries(AGES.map(([name]) => [name, parseAge(values[name])])),
+    expire_at: parseIfEdited(values.expire_at, date, rule.expire_at, (day) => `${day}T00:00:00Z`),
+    keep_noncurrent: values.keep_noncurrent,
+    remove_delete_markers: values.remove_delete_markers,
+    filter: {
+      tags: parseIfEdited(values.tags, format.pairText(tags), tags, format.pairs),
+      larger_than: parseIfEdited(values.larger_than, size(larger), larger, format.parseBytes),
+      smaller_than: parseIfEdited(values.smaller_than, size(smaller), smaller, format.parseBytes),
+    },
+  });
+  const age = (name, label) => html`<${Field} half name=${name} label=${label} value=${rule[name]} placeholder="Never; for example 30d" />`;
+  return html`
+    <${ChangeDialog} title=${original ? `Rule ${rule.id}` : 'Add a rule'} scope=${scope}
+      toChange=${(values, { rules }) => ({ rules: replaceEntry(rules, original, toRule(values)) })}>
+      <${Field} half name="id" label="Name" required value=${rule.id} />
+      <${Field} half name="prefix" label="Keys that start with" value=${rule.prefix} placeholder="Every key" />
+      ${age('expire_after', 'Delete objects after')}
+      ${age('abort_uploads_after', 'Abort unfinished uploads after')}
+      ${age('noncurrent_after', 'Delete old versions after')}
+      <${Field} half name="keep_noncurrent" label="But keep the newest" type="number" min="0" max="100" value=${rule.keep_noncurrent || ''}
+        placeholder="0 old versions" />
+      <details class="full more-fields" open=${Boolean(rule.filter || date)}>
+        <summary>Tags, sizes and a fixed date</summary>
+        <div class="fields">
+          <${Field} name="tags" label="Only objects with these tags" value=${format.pairText(tags)} placeholder="key=value, key=value" />
+          <${Field} half name="larger_than" label="Only larger than" value=${size(larger)} placeholder="For example 1 MB" />
+          <${Field} half name="smaller_than" label="Only smaller than" value=${size(smaller)} placeholder="For example 5 GB" />
+          <${Field} name="expire_at" type="date" label="Delete objects of any age from this day (UTC)" value=${date} />
+        </div>
+      </details>
+      <${Field} name="remove_delete_markers" label="Remove delete markers that hide nothing" type="checkbox" value=${rule.remove_delete_markers} />
+      <${Field} name="enabled" label="Enabled" type="checkbox" value=${rule.enabled} />
+    <//>`;
+}
 
-const RemoveRuleDialog = ({ path, policy, rule }) => html`
-  <${ChangeDialog} title="Remove the rule ${rule.id}?" path=${path} policy=${policy} toChange=${() => ({ rules: otherRules(policy, rule) })}>
+const RemoveRuleDialog = ({ scope, rule }) => html`
+  <${ChangeDialog} title="Remove the rule ${rule.id}?" scope=${scope} toChange=${(_, { rules }) => ({ rules: replaceEntry(rules, rule) })}>
     <p class="full">The global rules apply to every bucket that has no rules of its own.</p>
   <//>`;
 
 const HistoryDialog = ({ policy }) => html`
-  <${ChangeDialog} title="Keep history for" path=${GLOBAL} policy=${policy} toChange=${(values) => values}>
+  <${ChangeDialog} title="Keep history for" scope=${GLOBAL}
+    toChange=${(values) => Object.fromEntries(HISTORY.map(([name]) => [name, parseIfEdited(values[name], policy[name], undefined, parseAge)]))}>
     ${HISTORY.map(([name, label]) => html`<${Field} half name=${name} label=${label} required value=${policy[name]} />`)}
     <p class="full detail">The preview does not count metrics.</p>
   <//>`;
@@ -75,7 +134,7 @@ const HistoryDialog = ({ policy }) => html`
 function describeRule(rule) {
   return [
     ...AGES.filter(([name]) => rule[name]).map(([name, label]) => `${label} after ${rule[name]}`),
-    rule.keep_noncurrent > 0 && `Keeps ${format.plural(rule.keep_noncurrent, 'noncurrent version')}`,
+    rule.keep_noncurrent > 0 && `Keeps ${format.plural(rule.keep_noncurrent, 'old version')}`,
     rule.remove_delete_markers && 'Delete markers',
     rule.expire_at && `Objects from ${rule.expire_at}`,
     ...Object.entries(rule.filter?.tags ?? {}).map(([key, value]) => `Only with the tag ${key}=${value}`),
@@ -84,26 +143,49 @@ function describeRule(rule) {
   ].filter(Boolean).map((line) => html`<div>${line}</div>`);
 }
 
-function Rules({ path, policy }) {
+function RulesCard({ title, scope, policy, editable, empty }) {
+  const actions = (rule) => html`
+    <${DialogButton} dialog=${html`<${RuleDialog} scope=${scope} original=${rule} />`}>Edit<//>
+    <${DialogButton} dialog=${html`<${RemoveRuleDialog} scope=${scope} rule=${rule} />`}>Remove<//>`;
   const columns = [
-    ['Rule', (rule) => html`<strong>${rule.id}</strong>`],
-    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key')],
-    ['Expires', describeRule],
+    ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps'],
+    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps'],
+    ['Deletes', describeRule, 'wraps'],
     ['State', (rule) => html`<${Status} value=${rule.enabled ? 'enabled' : 'disabled'} />`],
-    ['', (rule) => can('admin') && html`
-      <${DialogButton} dialog=${html`<${RuleDialog} path=${path} policy=${policy} rule=${rule} />`}>Edit<//>
-      <${DialogButton} dialog=${html`<${RemoveRuleDialog} path=${path} policy=${policy} rule=${rule} />`}>Remove<//>`, 'row-actions'],
+    ...(editable ? [['', actions, 'row-actions']] : []),
   ];
-  const empty = path === GLOBAL ? 'Objects expire only in buckets that have rules of their own.' : 'The global rules apply.';
-  return html`<${Table} rows=${policy.rules} columns=${columns} rowKey=${(rule) => rule.id} empty=${html`<${Empty} title="No rules">${empty}<//>`} />`;
+  return html`
+    <${Card} title=${title} id="rules" actions=${editable && html`<${DialogButton} dialog=${html`<${RuleDialog} scope=${scope} />`}>Add rule<//>`}>
+      <${Loaded} resource=${policy}>
+        ${({ rules }) => html`
+          <${Table} rows=${rules} columns=${columns} rowKey=${(rule) => rule.id}
+            empty=${html`<${Empty} icon="hourglass-split" title="No rules">${empty}<//>`} />`}
+      <//>
+    <//>`;
 }
 
+/** The tab of a bucket's settings. */
+export function LifecycleTab({ settings: { name, bucket, has_lifecycle_rules: expires }, allows }) {
+  const policy = useResource(url`/admin/policy/retention/buckets/${name}`);
+  const global = can('monitoring:read') ? html`<a href="#/retention">global rules</a>` : 'global rules';
+  const empty = expires === false ? 'Nothing expires in this bucket.' : html`The ${global} apply. A rule of its own replaces all of them.`;
+  return html`
+    <${RulesCard} title="Lifecycle rules" scope=${scopeOf(name)} policy=${policy} editable=${allows('PutLifecycleConfiguration')} empty=${empty} />
+    <p class="detail">
+      Rules are applied every hour, and never delete a locked version.
+      ${bucket.versioning === 'Enabled' && ' In this versioned bucket, a deleted object becomes an old version.'}
+    </p>`;
+}
+
+const startSweep = () => request('POST', '/admin/policy/retention/sweep');
+const cancelSweep = () => request('DELETE', '/admin/policy/retention/sweep');
+
 function SweepCard() {
-  const sweep = useResource(SWEEP, [], 3_000);
+  const sweep = useResource('/admin/policy/retention/sweep', [], 3_000);
   const action = sweep.data?.state === 'running'
-    ? html`<${ActionButton} action=${() => request('DELETE', SWEEP)} done="Sweep cancelled">Cancel<//>`
+    ? html`<${ActionButton} action=${cancelSweep} done="Sweep cancelled">Cancel<//>`
     : html`
-      <${ConfirmButton} label="Sweep now" title="Start a sweep?" action=${() => request('POST', SWEEP)} done="Sweep started">
+      <${ConfirmButton} label="Sweep now" title="Start a sweep?" action=${startSweep} done="Sweep started">
         Everything that has expired is deleted now instead of within the next hour.
       <//>`;
   return html`
@@ -120,28 +202,16 @@ function SweepCard() {
     <//>`;
 }
 
-export function RetentionPage({ query }) {
-  const bucket = query.get('bucket') ?? '';
-  const path = bucket ? GLOBAL + url`/buckets/${bucket}` : GLOBAL;
-  const policy = useResource(path);
-  const global = useResource(GLOBAL);
-  const buckets = useResource('/api/v1/buckets').data?.buckets.map(({ name }) => name).filter((name) => !name.startsWith('.')) ?? [];
+export function RetentionPage() {
+  const policy = useResource('/admin/policy/retention');
+  const changeHistory = html`<${DialogButton} dialog=${html`<${HistoryDialog} policy=${policy.data} />`}>Change<//>`;
   return html`
-    <${PageHeader} title="Retention" subtitle="When objects and history are deleted">
-      <select class="form-select w-auto" name="bucket" aria-label="Bucket" value=${bucket} onChange=${(event) => (location.hash = url`#/retention?bucket=${event.target.value}`)}>
-        <option value="">Global rules</option>
-        ${buckets.map((name) => html`<option value=${name}>${name}</option>`)}
-      </select>
-      ${can('admin') && policy.data && html`
-        <${DialogButton} style="btn-primary" dialog=${html`<${RuleDialog} path=${path} policy=${policy.data} />`}><${Icon} name="plus-lg" /> Add rule<//>`}
-    <//>
-    <${Card} title=${bucket ? `Rules of ${bucket}` : 'Global rules'} id="rules">
-      <${Loaded} resource=${policy}>${(data) => html`<${Rules} path=${path} policy=${data} />`}<//>
-    <//>
+    <${PageHeader} title="Retention" subtitle="When objects and history are deleted" />
+    <${RulesCard} title="Rules for buckets without lifecycle rules" scope=${GLOBAL} policy=${policy} editable=${can('admin')}
+      empty=${html`Objects expire only by the lifecycle rules in the settings of their <a href="#/buckets">bucket</a>.`} />
     <div class="columns even">
-      <${Card} title="History" id="history"
-        actions=${can('admin') && global.data && html`<${DialogButton} dialog=${html`<${HistoryDialog} policy=${global.data} />`}>Change<//>`}>
-        <${Loaded} resource=${global}>${(data) => html`<${Facts} items=${HISTORY.map(([name, label]) => [label, data[name]])} />`}<//>
+      <${Card} title="History" id="history" actions=${can('admin') && policy.data && changeHistory}>
+        <${Loaded} resource=${policy}>${(data) => html`<${Facts} items=${HISTORY.map(([name, label]) => [label, data[name]])} />`}<//>
       <//>
       <${SweepCard} />
     </div>`;

@@ -1,0 +1,63 @@
+import { html } from '../lib.js';
+import { can, url, useResource } from '../api.js';
+import { Card, Empty, Icon, Loaded, PageHeader, Status, Tabs } from '../components.js';
+import { AccessTab } from './bucket-access.js';
+import { CorsTab } from './bucket-cors.js';
+import { GeneralTab } from './bucket-general.js';
+import { LayoutTab } from './bucket-layout.js';
+import { NotificationsTab } from './bucket-notifications.js';
+import { ProtectionTab } from './bucket-protection.js';
+import { LifecycleTab } from './retention.js';
+import { TreeTab } from './trees.js';
+import { VerificationTab } from './tree-verification.js';
+
+/** Returns the tabs that apply to the bucket or tree and that the user may read, as triples of id, label and component. */
+function tabsOf({ name, bucket, policy, public_access_block: block }, allows) {
+  const ordinary = !name.startsWith('.');
+  return [
+    ['general', 'General', bucket ? GeneralTab : TreeTab],
+    bucket && ['layout', 'Layout', LayoutTab],
+    bucket && ordinary && ['protection', 'Protection', ProtectionTab],
+    bucket && ordinary && (allows('GetLifecycleConfiguration') || can('monitoring:read')) && ['lifecycle', 'Lifecycle', LifecycleTab],
+    !bucket && can('monitoring:read') && ['verification', 'Verification', VerificationTab],
+    ordinary && (policy || block) && ['access', 'Access', AccessTab],
+    ordinary && allows('GetBucketCORS') && ['cors', 'CORS', CorsTab],
+    ordinary && allows('GetBucketNotification') && ['notifications', 'Notifications', NotificationsTab],
+  ].filter(Boolean);
+}
+
+function SettingsTabs({ settings, base, selected }) {
+  const allows = (action) => settings.allowed.includes(`s3:${action}`);
+  const tabs = tabsOf(settings, allows);
+  const [current, , component] = tabs.find(([id]) => id === selected) ?? tabs[0];
+  const link = (id) => `${base}&settings=${id}`;
+  return html`
+    <${Tabs} tabs=${tabs.map(([id, label]) => [link(id), label])} current=${link(current)} />
+    <${component} key=${settings.name} settings=${settings} allows=${allows} />`;
+}
+
+export const PublicMark = () => html`<${Status} tone="warning">Public<//>`;
+
+/** The page `#/buckets?bucket=NAME&settings=TAB`, or the same with `tree=NAME`. */
+export function BucketSettings({ query }) {
+  const name = query.get('bucket') || query.get('tree');
+  // A browser would resolve these names as path segments.
+  const addressable = name !== '.' && name !== '..';
+  const settings = useResource(addressable ? url`/api/v1/buckets/${name}/settings` : null, ['storage']);
+  if (!addressable || settings.error?.status === 404) {
+    return html`
+      <${PageHeader} title=${name} />
+      <${Card}><${Empty} icon="bucket" title="There is no bucket or tree of this name"><a href="#/buckets">See all buckets</a><//><//>`;
+  }
+  const isTree = settings.data ? !settings.data.bucket : !query.get('bucket');
+  const base = isTree ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`;
+  const exposed = settings.data?.public?.by_policy || settings.data?.public?.by_acl;
+  return html`
+    <${PageHeader} title=${name} subtitle=${html`Settings of the ${isTree ? 'tree' : 'bucket'} ${exposed && html`<${PublicMark} />`}`}>
+      <a class="btn btn-default" href="#/buckets"><${Icon} name="arrow-left" /> All buckets</a>
+      <a class="btn btn-default" href=${base}><${Icon} name="folder2-open" /> Browse</a>
+    <//>
+    <${Loaded} resource=${settings}>
+      ${(data) => html`<${SettingsTabs} settings=${data} base=${base} selected=${query.get('settings')} />`}
+    <//>`;
+}
