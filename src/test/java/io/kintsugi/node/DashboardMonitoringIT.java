@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
@@ -175,6 +176,7 @@ class DashboardMonitoringIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void mailChannelKeepsItsPasswordUntilTheLoginIsCleared() {
     var path = API + "/channels/mail";
     open("alerts?tab=channels");
@@ -248,6 +250,7 @@ class DashboardMonitoringIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void silenceIsCreatedAndEnded() {
     open("alerts?tab=silences");
     browser.click("Create silence");
