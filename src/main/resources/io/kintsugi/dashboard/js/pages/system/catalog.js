@@ -1,5 +1,5 @@
-import { html } from '../../lib.js';
-import { can, onSignedIn, request, send, useResource } from '../../api.js';
+import { html, useEffect } from '../../lib.js';
+import { can, onSignedIn, request, send, session, signInAgain, useResource } from '../../api.js';
 import { saveKeys } from '../../session-keys.js';
 import {
   Card, Choices, Copyable, Detail, Dialog, DialogButton, Facts, Field, FormDialog, Loaded, Progress, Status, Time, showDialog,
@@ -52,6 +52,12 @@ const FINDINGS = [
 const CONFIRMATION = 'rebuild';
 const isRunning = (rebuild) => Boolean(rebuild && PHASES[rebuild.phase]);
 
+/** The node names the options by their command-line flags. */
+const withOptionLabels = (text) => text
+  .replace(/(?:'kintsugi rebuild-catalog )?--accept-gap'?/g, '“Continue if changes are missing”')
+  .replace(/(?:'kintsugi rebuild-catalog )?--from-empty'?/g, '“Discard the current catalog first”')
+  .replace(/\b(run|add) “/g, 'choose “');
+
 function JournalChoices() {
   const origins = useResource('/api/v1/origins').data?.origins ?? [];
   return html`
@@ -83,7 +89,9 @@ function RebuildOptions({ state }) {
 function RebuildDialog({ state, dryRun }) {
   function submit({ confirmation, ...options }) {
     if (!dryRun && confirmation !== CONFIRMATION) throw new Error(`Type ${CONFIRMATION} to confirm.`);
-    return request('POST', '/admin/catalog/rebuild', { ...options, dry_run: dryRun });
+    return request('POST', '/admin/catalog/rebuild', { ...options, dry_run: dryRun }).catch((cause) => {
+      throw new Error(withOptionLabels(cause.message), { cause });
+    });
   }
   return html`
     <${FormDialog} title=${dryRun ? 'Test a rebuild' : 'Rebuild the catalog?'} submitLabel=${dryRun ? 'Start the test' : 'Rebuild'}
@@ -106,7 +114,9 @@ function FoundedDialog({ store }) {
     .filter(([, value]) => value);
   return html`
     <${Dialog} title="The store is founded">
-      <p class="card-body mb-0 pb-0">${secrets.length ? 'Save these credentials now. They are not shown again.' : 'Use the configured credentials.'}</p>
+      <p class="card-body mb-0 pb-0">
+        ${secrets.length ? 'Save these credentials now. They are not shown again.' : 'Use the configured credentials, or those in the output of the node.'}
+      </p>
       <${Facts} items=${[['Store', store.cluster_id], ...secrets.map(([label, value]) => [label, html`<${Copyable} text=${value} />`])]} />
     <//>`;
 }
@@ -149,7 +159,7 @@ function CatalogFacts({ catalog: { state, reason, warning, origins, copies, jour
         <div class="mt-1">${STATES[state]?.text}${!ready && ' Requests for objects fail meanwhile; nothing is deleted.'}</div>
         ${reason && html`<details class="detail" open=${state === 'forked'}><summary>What the node reports</summary>${reason}</details>`}`],
       ['Journal', html`
-        ${origins.length ? `On ${origins.join(', ')}` : 'Not being written'}
+        ${origins.length ? `On ${origins.join(', ')}` : 'On no origin at the moment'}
         <${Detail}>${format.plural(copies, 'copy', 'copies')} wanted. The catalog can be rebuilt from the journal.<//>
         ${warning && html`<div class="system-warning">${warning}</div>`}`],
       ['Last change', `Number ${format.count(lastChange)}`],
@@ -166,7 +176,7 @@ function RebuildOutcome({ rebuild }) {
   if (isRunning(rebuild)) {
     return html`${PHASES[rebuild.phase]}<${Progress} fraction=${rebuild.phase_completed / rebuild.phase_total} label=${PHASES[rebuild.phase]} />`;
   }
-  if (rebuild.phase === 'failed') return html`<${Status} value="failed" /><div class="mt-1">${rebuild.error}</div>`;
+  if (rebuild.phase === 'failed') return html`<${Status} value="failed" /><div class="mt-1">${withOptionLabels(rebuild.error ?? '')}</div>`;
   return html`
     <${Status} value="completed" />
     <div class="mt-1">
@@ -192,9 +202,24 @@ const RebuildReport = ({ rebuild }) => html`
     ${FINDINGS.map(([name, title]) => html`<${Finding} title=${title} entries=${rebuild[name]} />`)}
   <//>`;
 
+/** A fence takes rights from stored credentials, and its end takes all of them from the temporary token. */
+function RightsWatcher() {
+  const user = useResource('/api/v1/session', [], POLL_MILLIS).data;
+  const permissions = user?.permissions.join();
+  useEffect(() => {
+    if (permissions && permissions !== session.get()?.permissions.join()) session.set(user);
+  }, [permissions]);
+  return permissions === '' && html`
+    <div class="alert alert-info d-flex flex-wrap align-items-center gap-3" role="note">
+      <div class="me-auto">The temporary token has ended, because the catalog is in use. Sign in with your own credentials.</div>
+      <button type="button" class="btn btn-sm btn-default" onClick=${() => signInAgain()}>Sign in</button>
+    </div>`;
+}
+
 export function CatalogTab() {
   const catalog = useResource('/admin/catalog', ['system'], POLL_MILLIS);
   return html`
+    <${RightsWatcher} />
     <${Card} title="Catalog" id="catalog" actions=${catalog.data && html`<${CatalogActions} catalog=${catalog.data} />`}>
       <${Loaded} resource=${catalog}>${(data) => html`<${CatalogFacts} catalog=${data} />`}<//>
     <//>
