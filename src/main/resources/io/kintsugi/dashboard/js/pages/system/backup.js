@@ -74,8 +74,9 @@ const BackupCard = () => html`
 
 function ClusterKeyCard() {
   const clusterKey = useResource('/admin/cluster-key', ['system']);
+  const unconfirmed = clusterKey.data?.copy_confirmed === false;
   return html`
-    <${Card} title="Cluster key" id="cluster-key">
+    <${Card} title="Cluster key" id="cluster-key" actions=${unconfirmed && can('admin') && html`<a class="btn btn-sm btn-default" href="#/">Confirm a copy</a>`}>
       <${Loaded} resource=${clusterKey}>
         ${(key) => html`
           <${Facts} items=${[

@@ -114,10 +114,13 @@ function FoundedDialog({ store }) {
     .filter(([, value]) => value);
   return html`
     <${Dialog} title="The store is founded">
-      <p class="card-body mb-0 pb-0">
-        ${secrets.length ? 'Save these credentials now. They are not shown again.' : 'Use the configured credentials, or those in the output of the node.'}
-      </p>
-      <${Facts} items=${[['Store', store.cluster_id], ...secrets.map(([label, value]) => [label, html`<${Copyable} text=${value} />`])]} />
+      <div class="fields">
+        <p class="full">
+          ${secrets.length ? 'Save these credentials now. They are not shown again.' : 'Use the configured credentials, or those in the output of the node.'}
+        </p>
+        ${secrets.map(([label, value]) => html`<div class="full"><div class="form-label">${label}</div><${Copyable} block text=${value} /></div>`)}
+        <p class="full detail">Store ID: ${store.cluster_id}</p>
+      </div>
     <//>`;
 }
 
