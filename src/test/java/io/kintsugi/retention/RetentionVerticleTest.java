@@ -44,6 +44,7 @@ class RetentionVerticleTest {
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
   private final FakeLeases leases = new FakeLeases();
   private final List<ExpirePage> pages = new CopyOnWriteArrayList<>();
+  private final List<RetentionContract.ExpireHistory> uploadExpiries = new CopyOnWriteArrayList<>();
   private volatile List<String> buckets = List.of("broken", "good");
 
   @BeforeEach
@@ -57,7 +58,11 @@ class RetentionVerticleTest {
         _ -> Future.succeededFuture(new RetentionBuckets(buckets, List.of("no-rules"))));
     bus.handle(RetentionContract.EXPIRE_AUDIT, _ -> Future.succeededFuture(new ExpiredHistory(0)));
     bus.handle(
-        RetentionContract.EXPIRE_IDLE_UPLOADS, _ -> Future.succeededFuture(new ExpiredHistory(0)));
+        RetentionContract.EXPIRE_IDLE_UPLOADS,
+        request -> {
+          uploadExpiries.add(request);
+          return Future.succeededFuture(new ExpiredHistory(0));
+        });
     bus.handle(RetentionContract.EXPIRE_ALERTS, _ -> Future.succeededFuture(new ExpiredHistory(0)));
     bus.handle(
         RetentionContract.EXPIRE_PAGE,
@@ -97,6 +102,17 @@ class RetentionVerticleTest {
 
   private TaskSummary job() {
     return bus.request(JobContract.of(TaskKind.RETENTION, null), new GetJob()).await().job();
+  }
+
+  @Test
+  void sweepWithoutRulesAbortsUploadsThatAreIdleForADay() {
+    buckets = List.of();
+    deploy();
+
+    await()
+        .untilAsserted(() ->
+            assertThat(uploadExpiries)
+                .contains(new RetentionContract.ExpireHistory(86_400_000, false)));
   }
 
   @Test
