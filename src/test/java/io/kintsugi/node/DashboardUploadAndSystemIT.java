@@ -144,6 +144,7 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void lostResponseToTheCompletionInATreeIsNoError() throws IOException {
     open("buckets?tree=album");
     browser.awaitText("h1", "album");
@@ -176,6 +177,7 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void fileThatChangesWhileItIsReadIsNotStored() throws IOException {
     var file = startStuckUpload("changed");
     Files.setLastModifiedTime(file, FileTime.from(Instant.EPOCH.plusSeconds(60)));

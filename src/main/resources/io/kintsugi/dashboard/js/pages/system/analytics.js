@@ -26,10 +26,11 @@ const columnsFor = (workers) => [
 ];
 
 export function AnalyticsTab() {
+  const listing = useResource('/api/v1/analytics/workers');
   return html`
     <${Card} title="Analytics workers" id="workers">
       <p class="card-body mb-0">Workers store the metrics behind charts and queries. Objects do not depend on them.</p>
-      <${Loaded} resource=${useResource('/api/v1/analytics/workers')}>
+      <${Loaded} resource=${listing}>
         ${({ workers }) => html`
           <${Table} rows=${workers} columns=${columnsFor(workers)} rowKey=${(worker) => worker.id} empty=${html`<${Empty} title="No workers" />`} />`}
       <//>

@@ -58,9 +58,10 @@ function GarbageCard() {
 }
 
 function CacheCard() {
+  const statistics = useResource('/api/v1/cache');
   return html`
     <${Card} title="Offline cache of this node" id="cache">
-      <${Loaded} resource=${useResource('/api/v1/cache')}>
+      <${Loaded} resource=${statistics}>
         ${(cache) => html`
           <${Facts} items=${[
             ['Keeps', html`${CACHE_MODES[cache.mode]}<${Detail}>The copies serve reads while origins are down.<//>`],

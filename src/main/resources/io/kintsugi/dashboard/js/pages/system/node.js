@@ -46,11 +46,12 @@ function LogLevelDialog({ features }) {
 }
 
 function LoggingCard({ verticles }) {
+  const logging = useResource('/admin/logging');
   const features = [...new Set(['node', ...verticles.map(featureOf)])].sort();
   const actions = can('admin') && html`<${DialogButton} dialog=${html`<${LogLevelDialog} features=${features} />`}>Change a level<//>`;
   return html`
     <${Card} title="Log levels" id="logging" actions=${actions}>
-      <${Loaded} resource=${useResource('/admin/logging')}>
+      <${Loaded} resource=${logging}>
         ${({ levels: { [ROOT]: root, ...others } }) => html`
           <${Facts} items=${[['Default', root], ...Object.entries(others)].map(([feature, level]) => [feature, format.words(level)])} />`}
       <//>
