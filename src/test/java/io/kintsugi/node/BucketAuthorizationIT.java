@@ -746,6 +746,11 @@ class BucketAuthorizationIT {
     assertThat(rest.call("GET", base + listing + "?prefix=public/", null, token).status())
         .isEqualTo(200);
     assertThat(rest.get(base + "/content?key=secret/a").response().body()).isEqualTo("content");
+    var share = base + "/share?key=secret/a";
+    var lifetime = "{\"expires_in\":\"1h\"}";
+    assertThat(rest.call("POST", share, lifetime, token).status()).isEqualTo(403);
+    var linkOfAdministrator = rest.call("POST", share, lifetime).data().getString("path");
+    assertThat(rest.get(linkOfAdministrator).response().body()).isEqualTo("content");
 
     setPolicy(statement("Deny", BOB, "GetObject", "/secret/*", "{}"));
     for (var method : List.of("PUT", "DELETE")) {

@@ -237,7 +237,19 @@ class LoginIT {
     client.admin("PATCH", "groups/viewers", JsonObject.of("add_policies", List.of("shared")));
     await().until(() -> client.tryKey(key), "OK"::equals);
 
+    client.admin("PUT", "buckets/shared/content?key=lent", new JsonObject());
+    var share = "/api/v1/buckets/shared/share?key=lent";
+    var link =
+        await()
+            .until(
+                () -> client.call(session, "POST", share, JsonObject.of("expires_in", "1h")),
+                response -> response.status() == 200)
+            .data()
+            .getString("path");
+    assertThat(client.call("GET", link, null).status()).isEqualTo(200);
+
     client.admin("DELETE", "groups/viewers", null);
+    await().until(() -> client.call("GET", link, null).status(), status -> status == 403);
     awaitEnded(session);
     awaitEnded(key);
   }

@@ -40,12 +40,6 @@ export function can(permission) {
   return session.get()?.permissions.includes(permission) ?? false;
 }
 
-export function canWriteTo(bucket) {
-  const grants = session.get()?.grants ?? {};
-  const covers = (name) => (name.endsWith('*') ? bucket.startsWith(name.slice(0, -1)) : name === bucket);
-  return can('admin') || Object.entries(grants).some(([name, level]) => covers(name) && level !== 'read');
-}
-
 /** A template tag that escapes the values in a path or query. */
 export function url(parts, ...values) {
   return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
