@@ -26,6 +26,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -391,7 +392,6 @@ class ObjectBrowserIT extends DashboardFixture {
     var link = textOf("#share-link code").substring(node.httpUrl().length());
     assertThat(rest.get(link).response().body()).isEqualTo("the content");
     assertThat(versionsOf("papers/will")).hasSize(3);
-    browser.assertAccessible();
     browser.click("Done");
 
     browser.click("will");
@@ -420,6 +420,7 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void folderIsPagedSearchedAndDeletedWithOddKeys() {
     IntStream.range(10, 40).parallel().forEach(i -> put(PLAIN, "odd/f" + i, "x"));
     Stream.of("odd//a", "odd/..", "odd/x\ny", "odd/" + MARKUP)
@@ -519,9 +520,12 @@ class ObjectBrowserIT extends DashboardFixture {
     assertThat(column(checked(token, "GET", "/api/v1/session/buckets", null), "buckets", "name"))
         .containsExactly("plain");
     assertThat(checked(token, "GET", PLAIN + "/rights", null).getJsonArray("actions")).isEmpty();
-    open("buckets?bucket=plain");
+    open("buckets");
     browser.click("Sign out");
     browser.type("[name=token]", token, Keys.ENTER);
+    browser.awaitText("main", "plain");
+    assertThat(textOf("main")).doesNotContain("vault", "files");
+    browser.click("plain");
     browser.awaitText("#objects", "Folders that you can open");
     browser.takeConsoleErrors();
     assertThat(textOf("main")).doesNotContain("Upload", "Settings", "eve");
@@ -537,6 +541,7 @@ class ObjectBrowserIT extends DashboardFixture {
     browser.type("[name=confirmation]", "delete", Keys.ENTER);
 
     browser.awaitText("dialog", "1 refused\nhome/dora/keep");
+    browser.assertAccessible();
     assertThat(column(admin("GET", PLAIN + "/objects?prefix=home/", null), "objects", "key"))
         .containsExactly("home/dora/keep", "home/eve/a");
     assertThat(browser.takeConsoleErrors()).isEmpty();

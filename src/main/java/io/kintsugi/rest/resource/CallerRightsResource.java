@@ -40,7 +40,7 @@ public final class CallerRightsResource {
   private static final int BATCH_SIZE = 16;
 
   private static final List<S3Action> LISTINGS =
-      List.of(S3Action.LIST_BUCKET, S3Action.LIST_BUCKET_VERSIONS);
+      List.of(S3Action.LIST_BUCKET, S3Action.LIST_BUCKET_VERSIONS, S3Action.LIST_BUCKET_UPLOADS);
 
   private static final List<S3Action> OBJECT_ACTIONS =
       List.of(
@@ -68,7 +68,7 @@ public final class CallerRightsResource {
 
   private static final Set<S3Action> TREE_READS = Set.of(S3Action.LIST_BUCKET, S3Action.GET_OBJECT);
   private static final Set<S3Action> TREE_WRITES =
-      Set.of(S3Action.PUT_OBJECT, S3Action.DELETE_OBJECT);
+      Set.of(S3Action.PUT_OBJECT, S3Action.DELETE_OBJECT, S3Action.LIST_BUCKET_UPLOADS);
 
   private record Candidate(String name, boolean isTree, Instant created) {}
 

@@ -37,12 +37,12 @@ function PickerButton({ id, style, folder, onPick, children }) {
 }
 
 /** The controls that add to a folder. While they are shown, the window accepts dropped files. `bucket` has `name` and `isTree`. */
-export function UploadControls({ bucket: { name, isTree }, prefix }) {
+export function UploadControls({ bucket: { name, isTree }, prefix, mayListUploads }) {
   const bucket = { name, isTree };
   const upload = (files) => enqueue(bucket, prefix, files);
   return html`
     <${DropZone} destination="${name}/${prefix}" onDrop=${upload} />
-    <${UnfinishedUploadsButton} bucket=${bucket} prefix=${prefix} />
+    ${mayListUploads && html`<${UnfinishedUploadsButton} bucket=${bucket} prefix=${prefix} />`}
     <${DialogButton} style="btn-default" dialog=${html`<${NewFolderDialog} bucket=${bucket} prefix=${prefix} />`}>
       <${Icon} name="folder-plus" /> New folder
     <//>

@@ -217,7 +217,8 @@ export function Folder({ bucket, query }) {
     <${PageHeader} title=${view.prefix ? visibleName(view.prefix.split('/').at(-2) || view.prefix) : bucket.name}>
       ${rights.data?.may_configure && html`
         <a class="btn btn-default" href=${bucket.link({ settings: 'general' })}><${Icon} name="gear" /> Settings</a>`}
-      ${rights.data?.may('PutObject') && html`<${UploadControls} bucket=${bucket} prefix=${view.prefix} />`}
+      ${rights.data?.may('PutObject') && html`
+        <${UploadControls} bucket=${bucket} prefix=${view.prefix} mayListUploads=${rights.data.may('ListBucketMultipartUploads')} />`}
     <//>
     <${Card} id="objects">
       <${Loaded} resource=${rights}>${(data) => html`<${Contents} bucket=${bucket} view=${view} rights=${data} />`}<//>
