@@ -13,15 +13,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import software.amazon.awssdk.core.exception.SdkException;
-import software.amazon.awssdk.core.sync.RequestBody;
-import software.amazon.awssdk.services.s3.model.CompletedPart;
 
 /// Generates the data, damage and client requests for one round of [CrashPointsIT].
 final class CrashWorkload {
@@ -71,30 +68,30 @@ final class CrashWorkload {
     for (int client = 0; client < CLIENTS; client++) {
       switch (workload) {
         case OVERWRITE_FILE, OVERWRITE_SMALL, REWRITE, COPY ->
-            put(store, key(client, 0), content(client, 0));
-        case MULTIPART -> multipart(store, key(client, 0), content(client, 0));
+            expected.put(store, key(client, 0), content(client, 0));
+        case MULTIPART -> expected.multipart(store, key(client, 0), content(client, 0));
         case DELETE -> {
           for (int number = 0; number < STEPS / 4; number++) {
-            put(store, key(client, number), content(client, number));
+            expected.put(store, key(client, number), content(client, number));
           }
         }
         case HEAL_FILE, HEAL_SMALL -> {
           if (client < DAMAGED_OBJECTS) {
-            put(store, key(client, 0), content(client, 0));
+            expected.put(store, key(client, 0), content(client, 0));
           }
         }
         case COLLECT -> {
-          put(store, key(client, 0), content(client, 0));
-          put(store, key(client, 0), content(client, 1));
-          put(store, key(client, 1), content(client, 0));
-          delete(store, key(client, 1));
+          expected.put(store, key(client, 0), content(client, 0));
+          expected.put(store, key(client, 0), content(client, 1));
+          expected.put(store, key(client, 1), content(client, 0));
+          expected.delete(store, key(client, 1));
         }
         case COMPACT -> {
           for (int number = 0; number < SPARSE_OBJECTS; number++) {
-            put(store, key(client, number), content(client, number));
+            expected.put(store, key(client, number), content(client, number));
           }
           for (int number = 1; number < SPARSE_OBJECTS; number++) {
-            delete(store, key(client, number));
+            expected.delete(store, key(client, number));
           }
         }
         case PUT_FILE, PUT_SMALL, STOP -> {}
@@ -172,7 +169,7 @@ final class CrashWorkload {
     var keptPrefix = roundPrefix + workload + "/0-";
     expected.presentKeys().stream()
         .filter(key -> key.startsWith(roundPrefix) && !key.startsWith(keptPrefix))
-        .forEach(key -> delete(store, key));
+        .forEach(key -> expected.delete(store, key));
   }
 
   /// False if the node crashed during startup, before any request.
@@ -328,57 +325,15 @@ final class CrashWorkload {
     requestCount.incrementAndGet();
     switch (workload) {
       case OVERWRITE_FILE, OVERWRITE_SMALL, REWRITE ->
-          put(store, key(client, 0), content(client, step + 1));
-      case MULTIPART -> multipart(store, key(client, 0), content(client, step + 1));
-      case COPY -> copy(store, key(client, 0), key(client, step + 1));
+          expected.put(store, key(client, 0), content(client, step + 1));
+      case MULTIPART -> expected.multipart(store, key(client, 0), content(client, step + 1));
+      case COPY -> expected.copy(store, key(client, 0), key(client, step + 1));
       case COLLECT -> {
-        put(store, key(client, 2), content(client, step));
-        delete(store, key(client, 2));
+        expected.put(store, key(client, 2), content(client, step));
+        expected.delete(store, key(client, 2));
       }
-      case DELETE -> delete(store, key(client, step));
-      default -> put(store, key(client, step), content(client, step));
+      case DELETE -> expected.delete(store, key(client, step));
+      default -> expected.put(store, key(client, step), content(client, step));
     }
-  }
-
-  private void put(NodeS3Client store, String key, Content content) {
-    expected.recordRequest(key, content);
-    store.put(BUCKET, key, content.bytes());
-    expected.recordAcknowledged(key, content);
-  }
-
-  private void delete(NodeS3Client store, String key) {
-    expected.recordRequest(key, Content.NONE);
-    store.client().deleteObject(b -> b.bucket(BUCKET).key(key));
-    expected.recordAcknowledged(key, Content.NONE);
-  }
-
-  private void copy(NodeS3Client store, String from, String to) {
-    var content = expected.contentOf(from);
-    expected.recordRequest(to, content);
-    store
-        .client()
-        .copyObject(b ->
-            b.sourceBucket(BUCKET).sourceKey(from).destinationBucket(BUCKET).destinationKey(to));
-    expected.recordAcknowledged(to, content);
-  }
-
-  private void multipart(NodeS3Client store, String key, Content content) {
-    var client = store.client();
-    var id = client.createMultipartUpload(b -> b.bucket(BUCKET).key(key)).uploadId();
-    List<CompletedPart> parts = new ArrayList<>();
-    for (int number = 1; number <= content.sizes().size(); number++) {
-      int part = number;
-      var etag =
-          client
-              .uploadPart(
-                  b -> b.bucket(BUCKET).key(key).uploadId(id).partNumber(part),
-                  RequestBody.fromBytes(content.part(part - 1)))
-              .eTag();
-      parts.add(CompletedPart.builder().partNumber(part).eTag(etag).build());
-    }
-    expected.recordRequest(key, content);
-    client.completeMultipartUpload(
-        b -> b.bucket(BUCKET).key(key).uploadId(id).multipartUpload(u -> u.parts(parts)));
-    expected.recordAcknowledged(key, content);
   }
 }

@@ -7,6 +7,8 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
 
 /// Model of a bucket for crash tests. An acknowledged write fixes a key's content. After an
 /// unacknowledged one, both the old and the new content are allowed until a read shows which
@@ -60,6 +62,48 @@ final class ExpectedObjects {
 
   void recordAcknowledged(String key, Content content) {
     allowedContents.put(key, List.of(content));
+  }
+
+  void put(NodeS3Client store, String key, Content content) {
+    recordRequest(key, content);
+    store.put(bucket, key, content.bytes());
+    recordAcknowledged(key, content);
+  }
+
+  void delete(NodeS3Client store, String key) {
+    recordRequest(key, Content.NONE);
+    store.client().deleteObject(b -> b.bucket(bucket).key(key));
+    recordAcknowledged(key, Content.NONE);
+  }
+
+  void copy(NodeS3Client store, String from, String to) {
+    var content = contentOf(from);
+    recordRequest(to, content);
+    store
+        .client()
+        .copyObject(b ->
+            b.sourceBucket(bucket).sourceKey(from).destinationBucket(bucket).destinationKey(to));
+    recordAcknowledged(to, content);
+  }
+
+  void multipart(NodeS3Client store, String key, Content content) {
+    var client = store.client();
+    var id = client.createMultipartUpload(b -> b.bucket(bucket).key(key)).uploadId();
+    List<CompletedPart> parts = new ArrayList<>();
+    for (int number = 1; number <= content.sizes().size(); number++) {
+      int part = number;
+      var etag =
+          client
+              .uploadPart(
+                  b -> b.bucket(bucket).key(key).uploadId(id).partNumber(part),
+                  RequestBody.fromBytes(content.part(part - 1)))
+              .eTag();
+      parts.add(CompletedPart.builder().partNumber(part).eTag(etag).build());
+    }
+    recordRequest(key, content);
+    client.completeMultipartUpload(
+        b -> b.bucket(bucket).key(key).uploadId(id).multipartUpload(u -> u.parts(parts)));
+    recordAcknowledged(key, content);
   }
 
   Content contentOf(String key) {

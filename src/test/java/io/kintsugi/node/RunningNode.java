@@ -34,6 +34,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static final Pattern READY = Pattern.compile("^ready(?: http=(\\S+))?(?: s3=(\\S+))?$");
   private static final long START_SECONDS = 180;
   private static final int LOG_LINES = 200;
+  private static final String LAUNCHER = Path.of("bin/kintsugi").toAbsolutePath().toString();
   private static final List<String> FAST_START_OPTIONS =
       List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms256m");
   private static final List<String> PRODUCTION_OPTIONS =
@@ -134,6 +135,14 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     return registerAndAwait(new RunningNode(data, List.of(), flags, option));
   }
 
+  /// Starts the packaged build as a user does: with `bin/kintsugi dev`, its JVM options and all
+  /// verticles. The additional option does not apply to restarts.
+  static RunningNode startWithLauncher(String jvmOption, Path data) {
+    var flags = new ArrayList<>(List.of(LAUNCHER, "dev", "--data", data.toString()));
+    flags.addAll(List.of("--http-port", "0", "--s3-port", "0", "--grpc-port", "0"));
+    return registerAndAwait(new RunningNode(data, List.of(), flags, jvmOption));
+  }
+
   /// Makes the data directory one that never had a database, so that the node waits for
   /// `rebuild-catalog`. Tests get that by removing all of `postgres`.
   static void forgetDatabase(Path data) {
@@ -202,6 +211,12 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
 
   private static List<String> command(List<String> flags, String... options) {
     var command = new ArrayList<String>();
+    if (flags.contains(LAUNCHER)) {
+      command.addAll(List.of("env", "KINTSUGI_NO_BUILD=1"));
+      command.add("JDK_JAVA_OPTIONS=" + String.join(" ", options));
+      command.addAll(flags);
+      return command;
+    }
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(
         System.getProperty("kintsugi.node", "").equals("product")
@@ -348,7 +363,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     new ProcessBuilder("kill", "-" + name, Long.toString(process.pid())).start().waitFor();
   }
 
-  private ProcessHandle postgres() throws IOException {
+  ProcessHandle jvm() {
+    return process.toHandle();
+  }
+
+  ProcessHandle postgres() throws IOException {
     var file = data.resolve("postgres/data/postmaster.pid");
     long pid = Long.parseLong(Files.readAllLines(file).getFirst().strip());
     return ProcessHandle.of(pid)
@@ -427,7 +446,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     }
   }
 
-  private String jcmd(String request) throws Exception {
+  String jcmd(String request) throws Exception {
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
     return new CommandRunner(data).runChecked(jcmd, Long.toString(process.pid()), request);
   }

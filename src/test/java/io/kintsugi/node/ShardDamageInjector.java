@@ -1,0 +1,56 @@
+package io.kintsugi.node;
+
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.WriteId;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.sql.SQLException;
+
+/// Damages random shards of a running node. It only ever picks a segment's first shard, so that
+/// repeated damage cannot exceed the parity.
+final class ShardDamageInjector {
+  private static final String PICK =
+      """
+      SELECT concat_ws(' ', origin_id, replace(write_id::text, '-', ''),
+                       replace(attempt_id::text, '-', ''), l.at_offset + length / 2, container)
+        FROM location l JOIN segment s USING (write_id)
+       WHERE s.live AND shard_index = 0 AND state = 'landed' AND container IS %s
+       ORDER BY random() LIMIT %d
+      """;
+
+  private ShardDamageInjector() {}
+
+  /// Deletes up to `count` shard files, and corrupts as many files and as many packed shards.
+  static void inject(Path data, int count) throws IOException, SQLException {
+    var database = new NodeDatabase(data);
+    var shards = database.query(PICK.formatted("NULL", 2 * count));
+    shards.addAll(database.query(PICK.formatted("NOT NULL", count)));
+    for (int i = 0; i < shards.size(); i++) {
+      var fields = shards.get(i).split(" ", -1);
+      boolean packed = fields.length > 4;
+      var name =
+          packed
+              ? fields[4]
+              : StoragePaths.shardPath(WriteId.parse(fields[1]), 0, WriteId.parse(fields[2]));
+      var file = data.resolve("origins").resolve(fields[0]).resolve(name);
+      if (!packed && i % 2 == 0) {
+        Files.deleteIfExists(file);
+      } else {
+        corrupt(file, Long.parseLong(fields[3]));
+      }
+    }
+  }
+
+  private static void corrupt(Path file, long offset) throws IOException {
+    try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      channel.write(ByteBuffer.wrap(new byte[] {'r', 'o', 't', 't', 'e', 'n'}), offset);
+    } catch (NoSuchFileException e) {
+      // An earlier call deleted the file, or the node has moved the shard meanwhile.
+    }
+  }
+}
