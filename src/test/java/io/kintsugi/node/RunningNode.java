@@ -128,6 +128,15 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     return new RunningNode(data, List.of(), flags);
   }
 
+  /// Starts a node that creates its own database, without waiting for readiness.
+  static RunningNode beginFirstStart(Path data, String... flags) {
+    var all = new ArrayList<>(List.of(flags));
+    all.addAll(List.of("--data", data.toString(), "--http-port", "0", "--s3-port", "0"));
+    var node = new RunningNode(data, List.of(), all);
+    STARTED.add(node);
+    return node;
+  }
+
   /// The option does not apply to restarts.
   static RunningNode startWithJvmOption(String option, Path data) {
     installDatabase(data);

@@ -10,6 +10,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
 
 /// Damages random shards of a running node. It only ever picks a segment's first shard, so that
 /// repeated damage cannot exceed the parity.
@@ -26,12 +28,16 @@ final class ShardDamageInjector {
   private ShardDamageInjector() {}
 
   /// Deletes up to `count` shard files, and corrupts as many files and as many packed shards.
-  static void inject(Path data, int count) throws IOException, SQLException {
+  ///
+  /// @return the attempt ids of the damaged shards
+  static List<WriteId> inject(Path data, int count) throws IOException, SQLException {
     var database = new NodeDatabase(data);
     var shards = database.query(PICK.formatted("NULL", 2 * count));
     shards.addAll(database.query(PICK.formatted("NOT NULL", count)));
+    var attempts = new ArrayList<WriteId>();
     for (int i = 0; i < shards.size(); i++) {
       var fields = shards.get(i).split(" ", -1);
+      attempts.add(WriteId.parse(fields[2]));
       boolean packed = fields.length > 4;
       var name =
           packed
@@ -44,6 +50,7 @@ final class ShardDamageInjector {
         corrupt(file, Long.parseLong(fields[3]));
       }
     }
+    return attempts;
   }
 
   private static void corrupt(Path file, long offset) throws IOException {

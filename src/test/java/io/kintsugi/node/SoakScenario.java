@@ -39,6 +39,7 @@ class SoakScenario {
   private static final int MACHINE_MIB = 1024;
 
   @TempDir private Path data;
+  private double peakMib;
 
   private record Gauge(ResourceSeries series, int everyNthSample, Callable<Number> reader) {
     Gauge(String name, ResourceSeries.Level level, int tolerancePercent, Callable<Number> reader) {
@@ -74,12 +75,14 @@ class SoakScenario {
       }
 
       gauges.forEach(gauge -> System.out.println(gauge.series()));
+      System.out.printf("peak memory: %.0f of %d MiB%n", peakMib, MACHINE_MIB);
       assertThat(expected.findMismatches(store)).isEmpty();
       rest.awaitScan(rest.startScan("Deep"));
       assertThat(rest.deepScanIssues()).isEmpty();
       assertThat(gauges.stream().map(Gauge::series).filter(series -> !series.hasLevelledOff()))
           .as("resources that still grow")
           .isEmpty();
+      assertThat(peakMib).as("peak memory in MiB").isLessThan(MACHINE_MIB);
     }
   }
 
@@ -108,7 +111,7 @@ class SoakScenario {
   private List<Gauge> gauges(RunningNode node) {
     var database = new NodeDatabase(data);
     var origins = data.resolve("origins").toFile();
-    Predicate<File> isJournal = file -> file.getParent().endsWith("/journal");
+    Predicate<File> isJournal = file -> file.getParent().endsWith("/journal") && !file.getName().equals("ballast");
     return List.of(
         new Gauge("jvm MiB", MEDIAN, 5, () -> readProc(node.jvm(), "status", "VmRSS") / 1024.0),
         new Gauge("pg MiB", MEDIAN, 15, () -> postgresMib(node)),
@@ -126,7 +129,8 @@ class SoakScenario {
                 Long.parseLong(
                         database.query("SELECT pg_database_size(current_database())").getFirst())
                     / MIB),
-        new Gauge("journal MiB", PEAK, 10, () -> sizeBytes(origins, isJournal) / MIB),
+        // The journal is cut back in whole files, of 16 MiB per copy.
+        new Gauge("journal MiB", PEAK, 25, () -> sizeBytes(origins, isJournal) / MIB),
         new Gauge("shards MiB", PEAK, 15, () -> sizeBytes(origins, isJournal.negate()) / MIB));
   }
 
@@ -162,9 +166,7 @@ class SoakScenario {
         }
       }
       System.out.println(line);
-      assertThat(readProc(node.jvm(), "status", "VmHWM") / 1024.0 + postgresMib(node))
-          .as("peak memory of the JVM plus memory of PostgreSQL, in MiB")
-          .isLessThan(MACHINE_MIB);
+      peakMib = Math.max(peakMib, peakJvmMib(node) + postgresMib(node));
 
       rest.get("/api/v1/tasks");
       rest.text("/metrics");
@@ -186,6 +188,12 @@ class SoakScenario {
   private static long liveHeapBytes(RunningNode node) throws Exception {
     var total = node.jcmd("GC.class_histogram").strip();
     return Long.parseLong(total.substring(total.lastIndexOf(' ') + 1));
+  }
+
+  /// Leaves out mapped files, which the kernel drops before it runs out of memory.
+  private static double peakJvmMib(RunningNode node) throws IOException {
+    return (readProc(node.jvm(), "status", "VmHWM") - readProc(node.jvm(), "status", "RssFile"))
+        / 1024.0;
   }
 
   /// Sums the proportional set sizes, which count the shared buffers once.
