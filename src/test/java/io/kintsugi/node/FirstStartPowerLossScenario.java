@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// Cuts the power during and right after the first `serve`, when the node creates its key, its
-/// database and its credentials. `bin/torture power` runs it.
+/// database and its credentials. See docs/design/fault-testing.md.
 @ExtendWith(NodeLogs.class)
 class FirstStartPowerLossScenario {
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -83,8 +83,7 @@ class FirstStartPowerLossScenario {
             var health = rest.get("/status/health");
             assertThat(health.path("status").asText()).as("%s", health).isEqualTo("healthy");
           });
-      assertThat(rest.get("/api/v1/origins").findValuesAsText("id"))
-          .hasSize(PowerCutDisks.ORIGINS);
+      assertThat(rest.get("/api/v1/origins").findValuesAsText("id")).hasSize(PowerCutDisks.ORIGINS);
     }
   }
 

@@ -51,7 +51,7 @@ final class PowerCutDisks implements AutoCloseable {
   /// Creates the images in `directory`. The origins alternate between the file systems.
   PowerCutDisks(Path directory, FileSystem dataFileSystem) throws Exception {
     assertThat(Boolean.getBoolean("kintsugi.privateMounts"))
-        .as("a private mount namespace, as set up by bin/torture power")
+        .as("a private mount namespace, see docs/design/fault-testing.md")
         .isTrue();
     data = directory.toRealPath().resolve("data");
     commands = new CommandRunner(directory);
@@ -101,8 +101,8 @@ final class PowerCutDisks implements AutoCloseable {
 
   /// Cuts the power and restores it.
   ///
-  /// The kernel may write back at any time. So most disks keep only what was flushed, but some
-  /// also keep their metadata without the data, and a few keep everything.
+  /// The kernel may write back at any time. So most disks keep only what was flushed, but some also
+  /// keep their metadata without the data, and a few keep everything.
   void cut(RunningNode node, Random random) throws Exception {
     node.jvm().destroyForcibly();
     killProcesses();

@@ -29,8 +29,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import software.amazon.awssdk.core.exception.SdkClientException;
 
-/// Cuts the power of a busy node, and checks the guarantees of [CrashPointsIT] after each cut.
-/// `bin/torture power` runs it.
+/// Cuts the power of a busy node, and checks the guarantees of [CrashPointsIT] after each cut. See
+/// docs/design/fault-testing.md.
 @ExtendWith(NodeLogs.class)
 class PowerLossScenario {
   private static final int CUTS = Integer.getInteger("kintsugi.power.cuts", 50);

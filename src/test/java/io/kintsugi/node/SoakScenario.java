@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.BucketVersioningStatus;
 
 /// Runs a node that is sized for 1 GiB under steady clients, damage, scans, heals and expiry, and
-/// requires its resources to level off. `bin/torture soak` runs it.
+/// requires its resources to level off. See docs/design/fault-testing.md.
 @ExtendWith(NodeLogs.class)
 class SoakScenario {
   private static final int MINUTES = Integer.getInteger("kintsugi.soak.minutes", 45);
@@ -111,7 +111,8 @@ class SoakScenario {
   private List<Gauge> gauges(RunningNode node) {
     var database = new NodeDatabase(data);
     var origins = data.resolve("origins").toFile();
-    Predicate<File> isJournal = file -> file.getParent().endsWith("/journal") && !file.getName().equals("ballast");
+    Predicate<File> isJournal =
+        file -> file.getParent().endsWith("/journal") && !file.getName().equals("ballast");
     return List.of(
         new Gauge("jvm MiB", MEDIAN, 5, () -> readProc(node.jvm(), "status", "VmRSS") / 1024.0),
         new Gauge("pg MiB", MEDIAN, 15, () -> postgresMib(node)),
