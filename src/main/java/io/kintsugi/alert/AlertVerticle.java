@@ -33,7 +33,7 @@ public final class AlertVerticle extends VerticleBase {
       KeyRing keys,
       List<AlertRule> builtInRules,
       OutageSettingsFile cache,
-      @Nullable OutageSettings cached) {}
+      OutageSettingsFile.@Nullable Content cached) {}
 
   private @Nullable FeatureDatabase database;
   private @Nullable SingletonRunner evaluation;

@@ -3,6 +3,7 @@ package io.kintsugi.alert;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.alert.OutageSettingsFile.ReportedOutage;
 import io.kintsugi.alert.delivery.Channel;
 import io.kintsugi.alert.delivery.Notification;
 import io.kintsugi.alert.delivery.NotificationPlanner;
@@ -30,6 +31,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -51,7 +53,7 @@ import org.slf4j.LoggerFactory;
 /// remembers, and claims the outage on the bus so that other nodes stay quiet. It does the same
 /// with `CatalogFenced` for channels that the evaluator has not told, which it cannot if the
 /// database has lost them or the leases. Afterwards, the node stores the alert and what it could
-/// not deliver. The next evaluation resolves it as usual.
+/// not deliver, also if it was restarted meanwhile. The next evaluation resolves it as usual.
 ///
 /// A database whose commits wait for a standby still answers queries, but can store no alert. That
 /// is an outage too, reported as `DatabaseCommitsBlocked`.
@@ -124,9 +126,12 @@ final class DatabaseOutageNotifier {
     headStart = config.evaluationInterval().multipliedBy(EVALUATOR_HEAD_START);
   }
 
-  /// @param cached the settings of the last run, if any
-  void start(@Nullable OutageSettings cached) {
-    settings = cached;
+  /// @param cached what the last run has left, if anything
+  void start(OutageSettingsFile.@Nullable Content cached) {
+    if (cached != null) {
+      settings = cached.settings();
+      cached.outages().forEach(this::resume);
+    }
     env.bus()
         .subscribe(
             AlertContract.OUTAGE_CLAIMED,
@@ -136,6 +141,22 @@ final class DatabaseOutageNotifier {
               }
             });
     probe();
+  }
+
+  private void resume(ReportedOutage reported) {
+    var alert = reported.alert();
+    var outage = new Outage(alert);
+    for (var channel : reported.channels()) {
+      outage.notifications.put(
+          channel, Notification.of(AlertIds.next(env.random()), channel, alert));
+      outage.delivered.add(channel);
+    }
+    var condition =
+        BuiltInRules.DATABASE_DOWN.equals(alert.rule())
+            ? down
+            : BuiltInRules.CATALOG_FENCED.equals(alert.rule()) ? fenced : blocked;
+    condition.since = AlertIds.now(env);
+    condition.outage = outage;
   }
 
   private void probe() {
@@ -246,12 +267,23 @@ final class DatabaseOutageNotifier {
         });
   }
 
-  /// Does not wait for the file, so that a hung disk does not stop the probes.
   private void remember(OutageSettings loaded) {
     if (!loaded.equals(settings)) {
       settings = loaded;
-      file.write(loaded);
+      writeFile();
     }
+  }
+
+  /// Does not wait for the file, so that a hung disk does not stop the probes.
+  private void writeFile() {
+    var reported = new ArrayList<ReportedOutage>();
+    for (var condition : List.of(down, blocked, fenced)) {
+      var outage = condition.outage;
+      if (outage != null) {
+        reported.add(new ReportedOutage(outage.alert, List.copyOf(outage.delivered)));
+      }
+    }
+    file.write(requireNonNull(settings), reported);
   }
 
   private void report(
@@ -306,7 +338,10 @@ final class DatabaseOutageNotifier {
                 name, _ -> Notification.of(AlertIds.next(env.random()), name, current.alert));
         sender
             .send(channel, notification)
-            .onSuccess(_ -> current.delivered.add(name))
+            .onSuccess(_ -> {
+              current.delivered.add(name);
+              writeFile();
+            })
             .onFailure(cause ->
                 LOG.warn(
                     "Notification not delivered channel={} error={}", name, cause.getMessage()))
@@ -325,7 +360,10 @@ final class DatabaseOutageNotifier {
         ? Future.succeededFuture()
         : store
             .exclusively(db -> db.alerts().listActive().compose(active -> save(db, ended, active)))
-            .onSuccess(_ -> condition.outage = null);
+            .onSuccess(_ -> {
+              condition.outage = null;
+              writeFile();
+            });
   }
 
   /// Keeps one active alert for the rule, since the evaluator may have raised its own.

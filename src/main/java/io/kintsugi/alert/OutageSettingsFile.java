@@ -1,7 +1,10 @@
 package io.kintsugi.alert;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.alert.delivery.Channel;
 import io.kintsugi.common.OwnerOnlyFiles;
+import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;
 import io.kintsugi.contract.alert.AlertContract.Silence;
 import io.kintsugi.contract.alert.AlertRule;
@@ -20,10 +23,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Keeps the [OutageSettings] in the data directory, encrypted with the cluster key, for a node
-/// that starts with an empty database. The file is only a cache, so failures are merely logged.
+/// that starts with an empty database. It also holds the outages that the node has reported but not
+/// yet stored. The file is only a cache, so failures are merely logged.
 final class OutageSettingsFile {
   private static final Logger LOG = LoggerFactory.getLogger(OutageSettingsFile.class);
   private static final String PURPOSE = "alert-outage-settings";
+
+  /// An alert that was sent to these channels without the database.
+  record ReportedOutage(Alert alert, List<String> channels) {}
+
+  record Content(OutageSettings settings, List<ReportedOutage> outages) {}
 
   private record CachedChannel(
       ChannelSettings settings, @Nullable String url, @Nullable String secret) {
@@ -49,7 +58,8 @@ final class OutageSettingsFile {
       AlertRule commitsBlocked,
       AlertRule catalogFenced,
       List<CachedChannel> channels,
-      List<Silence> silences) {}
+      List<Silence> silences,
+      @Nullable List<ReportedOutage> outages) {}
 
   private final Vertx vertx;
   private final @Nullable Path file;
@@ -63,7 +73,7 @@ final class OutageSettingsFile {
   }
 
   /// Returns null if the file is missing or unusable. Blocks.
-  @Nullable OutageSettings read() {
+  @Nullable Content read() {
     if (file == null || !Files.exists(file)) {
       return null;
     }
@@ -71,12 +81,14 @@ final class OutageSettingsFile {
       var cached =
           JsonCodec.decode(
               SecretCipher.unwrap(keys, PURPOSE, Files.readString(file)), CachedSettings.class);
-      return new OutageSettings(
-          cached.databaseDown(),
-          cached.commitsBlocked(),
-          cached.catalogFenced(),
-          cached.channels().stream().map(CachedChannel::toChannel).toList(),
-          cached.silences());
+      var settings =
+          new OutageSettings(
+              cached.databaseDown(),
+              cached.commitsBlocked(),
+              cached.catalogFenced(),
+              cached.channels().stream().map(CachedChannel::toChannel).toList(),
+              cached.silences());
+      return new Content(settings, requireNonNullElse(cached.outages(), List.of()));
     } catch (IOException | RuntimeException e) {
       // The message of a decoding error may quote a secret.
       LOG.warn(
@@ -88,7 +100,7 @@ final class OutageSettingsFile {
   }
 
   /// Replaces the file, or deletes it if there are no channels.
-  Future<?> write(OutageSettings settings) {
+  Future<?> write(OutageSettings settings, List<ReportedOutage> outages) {
     var target = file;
     if (target == null) {
       return Future.succeededFuture();
@@ -99,7 +111,8 @@ final class OutageSettingsFile {
             settings.commitsBlocked(),
             settings.catalogFenced(),
             settings.channels().stream().map(CachedChannel::of).toList(),
-            settings.silences());
+            settings.silences(),
+            outages);
     return vertx
         .executeBlocking(() -> {
           if (cached.channels().isEmpty()) {

@@ -414,6 +414,23 @@ class AlertVerticleIT {
   }
 
   @Test
+  void databaseOutageIsResolvedAfterRestart() throws Exception {
+    updateRule("{'name':'DatabaseDown','forMillis':0}");
+    settle();
+    var file = directory.resolve("node-1-channels");
+    long sizeBytes = Files.size(file);
+    databaseLink.setMode(FaultMode.RESET);
+    webhook.awaitAccepted("firing: The database is down");
+    await("outage recorded").atMost(TIMEOUT).until(() -> Files.size(file) > sizeBytes);
+    vertx.undeploy(deployment).await();
+    databaseLink.setMode(FaultMode.NONE);
+    deploy("node-1");
+
+    webhook.awaitAccepted("firing: The database is down", "resolved: The database is down");
+    await("outage forgotten").atMost(TIMEOUT).until(() -> Files.size(file) == sizeBytes);
+  }
+
+  @Test
   void fenceIsNotifiedAfterTheDatabaseHasLostTheChannels() throws Exception {
     updateRule("{'name':'CatalogFenced','forMillis':1000}");
     settle();
