@@ -52,6 +52,13 @@ public final class HealContract {
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "heal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+
+  /// The status of the planning node, which alone knows of a blocked backfill or drain.
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> PLANNER_STATUS =
+      new RpcMethod<>(
+              "heal.call.planner-status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class)
+          .singleton();
+
   public static final RpcMethod<GetHealStats, HealStats> GET_HEAL_STATS =
       new RpcMethod<>("heal.call.get-heal-stats.v1", GetHealStats.class, HealStats.class);
 

@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -27,6 +28,9 @@ final class HealRequestHandler {
 
   private static final int MAX_RETRIES = 100;
   private static final int MAX_PER_PAGE = 1000;
+
+  /// Leaves time to respond before the health check gives up.
+  private static final long PLANNER_TIMEOUT_MILLIS = 1_000;
 
   private final RuntimeEnvironment env;
   private final HealScheduler scheduler;
@@ -54,7 +58,7 @@ final class HealRequestHandler {
     bus.handle(
         HealContract.LIST_HEAL_TASKS,
         request -> bus.request(CatalogHealContract.LIST_HEAL_TASKS, request));
-    bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
+    bus.handle(HealContract.STATUS, _ -> getStatus());
     bus.handle(HealContract.GET_HEAL_STATS, this::getStats);
   }
 
@@ -62,9 +66,26 @@ final class HealRequestHandler {
   Future<Void> registerPlanning(MessageBus bus) {
     bus.handle(
         OutageContract.GET_OUTAGES, _ -> Future.succeededFuture(scheduler.outages().report()));
+    bus.handle(
+        HealContract.PLANNER_STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
     bus.handle(OutageContract.SET_LOST, scheduler.outages()::setLost);
     scheduler.outages().serveSweepState(bus);
     return bus.registered();
+  }
+
+  /// Adds the problem of the planning node, so that health and alerts do not depend on which node
+  /// is asked. A planner that does not respond is reported with its node, or as a failing job.
+  private Future<SubsystemStatus> getStatus() {
+    var own = scheduler.subsystemStatus();
+    if (own.errorMessage() != null) {
+      return Future.succeededFuture(own);
+    }
+    return env.bus()
+        .request(
+            HealContract.PLANNER_STATUS, new SubsystemStatus.GetStatus(), PLANNER_TIMEOUT_MILLIS)
+        .map(planner ->
+            new SubsystemStatus(own.name(), own.status(), own.lastCheck(), planner.errorMessage()))
+        .otherwise(own);
   }
 
   private Future<HealRequest> requestHeal(RequestHeal request) {

@@ -18,12 +18,14 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.FakeServicesVerticle;
@@ -298,6 +300,20 @@ class HealPlacementTest {
     var status =
         await(services.env().bus().request(HealContract.STATUS, new SubsystemStatus.GetStatus()));
     assertThat(status.errorMessage()).contains("NO_SPARE_DOMAIN", "7 segments", "disk-b");
+  }
+
+  @Test
+  void nodeThatDoesNotPlanReportsTheProblemOfThePlanner() throws Exception {
+    var env = services.env();
+    var blocked = new SubsystemStatus("heal", RunState.IDLE, Instant.EPOCH, "NO_SPARE_DOMAIN");
+    env.bus().handle(HealContract.PLANNER_STATUS, _ -> Future.succeededFuture(blocked));
+    var follower = new HealScheduler(env, KeyRing.of(StoredSegment.KEY), () -> false);
+    new HealRequestHandler(env, follower).register();
+    await(env.bus().registered());
+
+    var status = await(env.bus().request(HealContract.STATUS, new SubsystemStatus.GetStatus()));
+
+    assertThat(status.errorMessage()).isEqualTo("NO_SPARE_DOMAIN");
   }
 
   @Test
