@@ -8,6 +8,7 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.rest.grpc.GrpcTestClient;
 import io.opentelemetry.proto.collector.trace.v1.ExportTraceServiceRequest;
 import io.opentelemetry.proto.trace.v1.Span;
+import io.opentelemetry.proto.trace.v1.Status;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
@@ -40,6 +41,7 @@ class GrpcAndTracingIT {
   private static final String S3_TRACE = "1".repeat(32);
   private static final String REST_TRACE = "2".repeat(32);
   private static final String GRPC_TRACE = "3".repeat(32);
+  private static final String FAILED_TRACE = "4".repeat(32);
   private static final String TOKEN = AccessContract.TOKEN_PREFIX + "0123456789abcdef".repeat(2);
 
   private final List<ExportTraceServiceRequest> exports = new CopyOnWriteArrayList<>();
@@ -76,6 +78,7 @@ class GrpcAndTracingIT {
     }
     s3Response = getPresigned();
     restResponse = get(URI.create(node.httpUrl() + "/api/v1/origins/" + TOKEN), REST_TRACE);
+    get(URI.create(node.httpUrl() + "/admin/scan/scan-999/status"), FAILED_TRACE);
     scan = scanOverGrpc();
     auditLog = node.rest().get("/api/v1/audit").toString();
     node.terminate();
@@ -161,6 +164,15 @@ class GrpcAndTracingIT {
         .contains(
             "/api/v1/origins/***", restResponse.headers().firstValue("X-Request-Id").orElseThrow())
         .doesNotContain(TOKEN);
+  }
+
+  @Test
+  void onlyFailedCallsAreMarkedAsErrors() {
+    assertThat(spans(FAILED_TRACE))
+        .filteredOn(span -> span.getStatus().getCode() == Status.StatusCode.STATUS_CODE_ERROR)
+        .extracting(Span::getName)
+        .anyMatch(name -> name.startsWith("scan.call."))
+        .doesNotContain("GET");
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.kintsugi.web.tracing;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.web.TrustedProxies;
+import io.opentelemetry.api.trace.StatusCode;
 import io.vertx.core.Context;
 import io.vertx.core.eventbus.Message;
 import io.vertx.core.http.HttpServerResponse;
@@ -11,6 +12,7 @@ import io.vertx.core.spi.tracing.SpanKind;
 import io.vertx.core.spi.tracing.TagExtractor;
 import io.vertx.core.spi.tracing.VertxTracer;
 import io.vertx.core.tracing.TracingPolicy;
+import io.vertx.tracing.opentelemetry.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +22,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps secrets out of spans, names bus spans after their address, and adds the request id that
-/// links a trace to the log.
+/// links a trace to the log. Marks the span of a failed call as an error, which Vert.x omits.
 ///
 /// Vert.x would record the full URL, and the query of a presigned URL is a credential. Attributes
 /// are therefore dropped unless they are listed here, including any that a later version adds.
@@ -73,6 +75,10 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
   @Override
   public <R> void sendResponse(
       Context context, R response, I span, Throwable failure, TagExtractor<R> tags) {
+    markIfFailed(
+        span,
+        failure != null
+            || (response instanceof HttpServerResponse http && http.getStatusCode() >= 500));
     delegate.sendResponse(context, response, span, failure, new AllowedTags<>(tags, true));
   }
 
@@ -98,7 +104,14 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
   @Override
   public <R> void receiveResponse(
       Context context, R response, O span, Throwable failure, TagExtractor<R> tags) {
+    markIfFailed(span, failure != null);
     delegate.receiveResponse(context, response, span, failure, new AllowedTags<>(tags, false));
+  }
+
+  private static void markIfFailed(@Nullable Object span, boolean failed) {
+    if (failed && span instanceof Operation operation) {
+      operation.span().setStatus(StatusCode.ERROR);
+    }
   }
 
   @Override
