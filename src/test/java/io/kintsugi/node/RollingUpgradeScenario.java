@@ -10,9 +10,7 @@ import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// `bin/torture upgrade` provides that build and runs this class.
 @ExtendWith(NodeLogs.class)
 class RollingUpgradeScenario {
-  private static final String PREVIOUS_PROPERTY = "kintsugi.previous";
   private static final List<String> NAMES = List.of("n1", "n2", "n3");
   private static final int DISKS = 3;
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -39,28 +36,13 @@ class RollingUpgradeScenario {
   private static final List<String> REPORTS =
       List.of("status", "nodes", "origins", "tasks", "alerts", "workers", "durability");
 
-  private record Build(Path verticles, List<String> jvmOptions) {}
-
   @TempDir Path root;
-  private final Build previous = findPreviousBuild();
-  private final Build current = new Build(Path.of("verticles.json"), List.of());
+  private final NodeBuild previous = NodeBuild.findPrevious();
+  private final NodeBuild current = NodeBuild.CURRENT;
   private final ExpectedCredentials credentials = new ExpectedCredentials();
   private final Random random = new Random(1);
   private final List<String> keys = new ArrayList<>();
   private int samples;
-
-  private static Build findPreviousBuild() {
-    var home = Path.of(System.getProperty(PREVIOUS_PROPERTY, "unset")).toAbsolutePath();
-    var artifacts = Files.exists(home.resolve("kintsugi.jar")) ? home : home.resolve("target");
-    assertThat(artifacts.resolve("kintsugi.jar"))
-        .as(
-            "-D%s must name an unpacked release or a built checkout; run bin/torture upgrade",
-            PREVIOUS_PROPERTY)
-        .isRegularFile();
-    return new Build(
-        home.resolve("verticles.json"),
-        List.of("-cp", artifacts + "/kintsugi.jar:" + artifacts + "/lib/*"));
-  }
 
   @Test
   void upgradesNodeByNodeAndRollsBack() throws Exception {
@@ -124,19 +106,15 @@ class RollingUpgradeScenario {
     }
   }
 
-  private void start(RunningCluster cluster, Build build) throws IOException {
-    var flags = List.of("--origins", "" + DISKS, "--verticles", installVerticles(build).toString());
+  private void start(RunningCluster cluster, NodeBuild build) throws IOException {
+    var flags =
+        List.of("--origins", "" + DISKS, "--verticles", build.installVerticles(root).toString());
     cluster.withJvmOptions(build.jvmOptions()).start(flags, NAMES.toArray(String[]::new));
   }
 
-  private Path installVerticles(Build build) throws IOException {
-    return Files.copy(
-        build.verticles(), root.resolve("verticles.json"), StandardCopyOption.REPLACE_EXISTING);
-  }
-
-  private void replace(RunningCluster cluster, String name, Build build) throws Exception {
+  private void replace(RunningCluster cluster, String name, NodeBuild build) throws Exception {
     cluster.node(name).terminate();
-    installVerticles(build);
+    build.installVerticles(root);
     cluster.node(name).restartWithJvmOptions(build.jvmOptions());
     cluster.awaitOriginsUp(DISKS * NAMES.size());
   }
