@@ -74,10 +74,12 @@ class FullStopUpgradeScenario {
           "/admin/policy/retention",
           "/admin/policy/retention/buckets/plain");
 
-  /// Fields of those responses that are measurements, or that count changes.
+  /// Fields of those responses that are measurements, count changes or name a shared origin's
+  /// owner.
   private static final Set<String> VOLATILE_FIELDS =
       Set.of(
           "version",
+          "node",
           "last_delivered_at",
           "last_used_at",
           "free_bytes",
