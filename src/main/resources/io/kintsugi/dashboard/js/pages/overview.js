@@ -4,6 +4,7 @@ import { describeEvents } from '../activity.js';
 import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
 import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
+import { FirstRun } from '../first-run.js';
 import { Remedy } from '../remedies.js';
 import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
@@ -11,7 +12,6 @@ import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
-const CLUSTER_KEY = '/admin/cluster-key';
 const MAX_ALERTS = 4;
 const MAX_EVENTS = 6;
 const MAX_ROWS = 12;
@@ -164,19 +164,6 @@ function Components({ health, obstacle }) {
     <//>`;
 }
 
-function KeyReminder() {
-  const { data: key } = useResource(CLUSTER_KEY, ['system']);
-  return key?.copy_confirmed === false && html`
-    <div class="alert alert-warning d-flex flex-wrap align-items-center gap-3" id="key-reminder" role="note">
-      <div class="text-break me-auto">
-        <strong>Keep a copy of the cluster key.</strong> Nothing can be recovered without it.<br />
-        Copy <code>${key.file}</code> from ${key.node} to a safe place away from that machine.
-      </div>
-      ${can('admin') && html`
-        <${ActionButton} action=${() => request('POST', `${CLUSTER_KEY}/confirm`, {})} done="The copy of the cluster key is confirmed">I have a copy<//>`}
-    </div>`;
-}
-
 /** Loads the inputs of `assessSafety`. The cards show the same ones. */
 function useSafetyInputs() {
   const connected = connection.use() !== 'disconnected';
@@ -200,7 +187,7 @@ export function OverviewPage() {
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
     <${Verdict} inputs=${inputs} />
-    <${KeyReminder} />
+    <${FirstRun} />
     ${durability.data?.warnings?.map((text) => html`<div class="alert alert-secondary text-break" role="note"><${Advice} text=${text} /></div>`)}
     <div class="stats">
       <${Stored} durability=${durability.data} trees=${trees} />

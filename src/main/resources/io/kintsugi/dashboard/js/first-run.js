@@ -1,0 +1,106 @@
+// Guides an administrator through the set-up of a new store. Whether a step is done comes from the
+// API, so it also counts if it was done with another client.
+import { html, useState } from './lib.js';
+import { can, request, session, url, useResource } from './api.js';
+import { Card, Copyable, Detail, DialogButton, Field, FormDialog, Icon } from './components.js';
+import { CreateBucketDialog } from './pages/buckets.js';
+import { ChannelDialog } from './pages/channels.js';
+import { CreateKeyDialog } from './pages/keys.js';
+import { PasswordDialog, canHavePassword } from './pages/login.js';
+
+const HIDDEN_GUIDE = 'hidden_guide';
+const INITIAL_KEY = 'Created at first start';
+const MAX_KEY_FILE_BYTES = 1024;
+
+/** Derives the public id of a cluster key as `ClusterKey.keyId` does. The key stays in the browser. */
+async function keyIdOf(file) {
+  const hex = (await file.slice(0, MAX_KEY_FILE_BYTES).text()).trim();
+  if (!/^[0-9a-f]{64}$/i.test(hex)) throw new Error(`${file.name} is not a cluster key, which has 64 hexadecimal digits.`);
+  const secret = Uint8Array.from(hex.match(/../g), (pair) => parseInt(pair, 16));
+  const key = await crypto.subtle.importKey('raw', secret, 'HKDF', false, ['deriveBits']);
+  const derivation = { name: 'HKDF', hash: 'SHA-256', salt: new Uint8Array(), info: new TextEncoder().encode('kintsugi/id/1') };
+  return new DataView(await crypto.subtle.deriveBits(derivation, key, 32)).getUint32(0).toString(16).padStart(8, '0');
+}
+
+function ClusterKeyDialog({ clusterKey: { file, node } }) {
+  const confirm = async ({ copy }) => request('POST', '/admin/cluster-key/confirm', copy ? { key_id: await keyIdOf(copy) } : {});
+  return html`
+    <${FormDialog} title="Save the cluster key" submitLabel="I have a copy" done="The copy of the cluster key is confirmed" onSubmit=${confirm}>
+      <p class="full">
+        If this machine is lost, the disks and this key restore everything. Without the key, nobody can.
+        The dashboard cannot read it, so that a stolen password does not give it away.
+      </p>
+      <div class="full">
+        <p class="mb-1">Copy this file from ${node} to a password manager or another place away from the disks:</p>
+        <${Copyable} block text=${file} />
+      </div>
+      ${crypto.subtle && html`
+        <${Field} name="copy" type="file" label="Check your copy (optional)" help="The file is read in this browser and is not sent anywhere." />`}
+    <//>`;
+}
+
+/** A reminder that stays after the guide has been hidden. */
+function KeyReminder({ clusterKey }) {
+  return !clusterKey.copy_confirmed && html`
+    <div class="alert alert-warning d-flex flex-wrap align-items-center gap-3" id="key-reminder" role="note">
+      <div class="me-auto"><strong>Keep a copy of the cluster key.</strong> Nothing can be recovered without it.</div>
+      ${can('admin') && html`<${DialogButton} dialog=${html`<${ClusterKeyDialog} clusterKey=${clusterKey} />`}>Save the key<//>`}
+    </div>`;
+}
+
+/** Returns the steps, or nothing until their state is known. */
+function useSteps(clusterKey) {
+  const user = session.get();
+  const password = useResource(canHavePassword(user) ? url`/api/v1/users/${user.user}/password` : null).data;
+  const buckets = useResource('/api/v1/buckets').data?.buckets;
+  const keys = useResource('/api/v1/keys').data?.keys;
+  const channels = useResource('/api/v1/monitoring/channels').data?.channels;
+  if (!buckets || !keys || !channels || (canHavePassword(user) && !password)) return undefined;
+  const step = (title, detail, action, done, dialog) => ({ title, detail, action, done, dialog });
+  return [
+    step('Save the cluster key', 'Nothing can be recovered without it.', 'Save the key', clusterKey.copy_confirmed,
+      html`<${ClusterKeyDialog} clusterKey=${clusterKey} />`),
+    password && step('Set a password', `Sign in as ${user.user} instead of pasting a token.`, 'Set password', password.has_password,
+      html`<${PasswordDialog} user=${user.user} reset />`),
+    step('Create a bucket', 'Its objects are spread over the disks and repaired automatically.', 'Create bucket', buckets.length > 0,
+      html`<${CreateBucketDialog} />`),
+    step('Create an access key', 'It comes with settings for aws, rclone and restic.', 'Create key',
+      keys.some((key) => key.description !== INITIAL_KEY), html`<${CreateKeyDialog} bucket=${buckets[0]?.name} />`),
+    step('Get notified', 'Hear about a failing disk by mail or webhook, while there is time to act.', 'Add channel', channels.length > 0,
+      html`<${ChannelDialog} />`),
+  ].filter(Boolean);
+}
+
+function Guide({ clusterKey, onHide }) {
+  const steps = useSteps(clusterKey);
+  if (!steps) return html`<${KeyReminder} clusterKey=${clusterKey} />`;
+  const open = steps.filter((step) => !step.done);
+  const actions = html`
+    <span class="detail">${steps.length - open.length} of ${steps.length} done</span>
+    <button class="btn btn-sm btn-default" onClick=${onHide}>Hide</button>`;
+  return open.length > 0 && html`
+    <${Card} title="Set up your store" id="first-run" actions=${actions}>
+      <ol class="steps">
+        ${steps.map((step) => html`
+          <li key=${step.title} class=${step.done ? 'done' : ''}>
+            <${Icon} name=${step.done ? 'check-circle-fill' : 'circle'} />
+            <div><strong>${step.title}</strong><${Detail}>${step.done ? 'Done' : step.detail}<//></div>
+            ${!step.done && html`
+              <${DialogButton} style="btn-sm ${step === open[0] ? 'btn-primary' : 'btn-default'}" dialog=${step.dialog}>${step.action}<//>`}
+          </li>`)}
+      </ol>
+    <//>`;
+}
+
+export function FirstRun() {
+  const clusterKey = useResource('/admin/cluster-key', ['system']).data;
+  // The key's id tells stores apart that were served at the same address.
+  const [hiddenFor, setHiddenFor] = useState(localStorage.getItem(HIDDEN_GUIDE));
+  if (!clusterKey) return null;
+  if (!can('admin') || hiddenFor === clusterKey.key_id) return html`<${KeyReminder} clusterKey=${clusterKey} />`;
+  function hide() {
+    localStorage.setItem(HIDDEN_GUIDE, clusterKey.key_id);
+    setHiddenFor(clusterKey.key_id);
+  }
+  return html`<${Guide} clusterKey=${clusterKey} onHide=${hide} />`;
+}
