@@ -14,7 +14,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.logging.Level;
 import java.util.stream.Stream;
-import org.awaitility.core.ConditionFactory;
+import org.awaitility.core.ConditionTimeoutException;
+import org.awaitility.core.ThrowingRunnable;
 import org.openqa.selenium.By;
 import org.openqa.selenium.WebDriverException;
 import org.openqa.selenium.chrome.ChromeDriver;
@@ -89,29 +90,34 @@ final class HeadlessBrowser implements AutoCloseable {
     return driver;
   }
 
-  private static ConditionFactory eventually() {
-    return await()
-        .atMost(TIMEOUT)
-        .pollDelay(Duration.ZERO)
-        .pollInSameThread()
-        .ignoreExceptionsInstanceOf(WebDriverException.class);
+  /// Repeats a step until it succeeds. The error says what the page showed instead.
+  private void eventually(ThrowingRunnable step) {
+    try {
+      await()
+          .atMost(TIMEOUT)
+          .pollDelay(Duration.ZERO)
+          .pollInSameThread()
+          .ignoreExceptionsInstanceOf(WebDriverException.class)
+          .untilAsserted(step);
+    } catch (ConditionTimeoutException e) {
+      var text = driver.findElement(By.tagName("body")).getText().replace("\n", " | ");
+      throw new AssertionError("The page shows: " + text + " " + takeConsoleErrors(), e);
+    }
   }
 
   void awaitText(String selector, String text) {
-    eventually()
-        .untilAsserted(() ->
+    eventually(() ->
             assertThat(driver.findElement(By.cssSelector(selector)).getText()).contains(text));
   }
 
   void awaitAbsent(String selector) {
-    eventually().until(() -> driver.findElements(By.cssSelector(selector)).isEmpty());
+    eventually(() -> assertThat(driver.findElements(By.cssSelector(selector))).isEmpty());
   }
 
   /// Clicks the link or button with this text, in the open dialog if there is one.
   void click(String text) {
     var control = "*[self::a or self::button][normalize-space()='" + text + "']";
-    eventually()
-        .untilAsserted(() -> {
+    eventually(() -> {
           boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
           driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
         });
@@ -120,12 +126,11 @@ final class HeadlessBrowser implements AutoCloseable {
   /// Clicks the button with this text in the list item that has the given title.
   void clickInItem(String title, String text) {
     var button = "//li[.//strong='%s']//button[normalize-space()='%s']".formatted(title, text);
-    eventually().untilAsserted(() -> driver.findElement(By.xpath(button)).click());
+    eventually(() -> driver.findElement(By.xpath(button)).click());
   }
 
   void type(String selector, CharSequence... keys) {
-    eventually()
-        .untilAsserted(() -> {
+    eventually(() -> {
           var field = driver.findElement(By.cssSelector(selector));
           if (field.isDisplayed()) {
             field.clear();
@@ -137,7 +142,7 @@ final class HeadlessBrowser implements AutoCloseable {
   /// Chooses the option with this text in the `select` element with this name.
   void select(String name, String text) {
     var option = "//select[@name='%s']//option[normalize-space()='%s']".formatted(name, text);
-    eventually().untilAsserted(() -> driver.findElement(By.xpath(option)).click());
+    eventually(() -> driver.findElement(By.xpath(option)).click());
   }
 
   /// Checks what is on screen with axe-core: in the light theme at the usual width, and in the dark

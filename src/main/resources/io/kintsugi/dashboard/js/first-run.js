@@ -2,11 +2,12 @@
 // API, so it also counts if it was done with another client.
 import { html, useState } from './lib.js';
 import { can, request, session, url, useResource } from './api.js';
-import { Card, Copyable, Detail, DialogButton, Field, FormDialog, Icon } from './components.js';
+import { Card, Copyable, Detail, DialogButton, Empty, Field, FormDialog, Icon } from './components.js';
 import { CreateBucketDialog } from './pages/buckets.js';
 import { ChannelDialog } from './pages/channels.js';
 import { CreateKeyDialog } from './pages/keys.js';
 import { PasswordDialog, canHavePassword } from './pages/login.js';
+import { FoundDialog } from './pages/system/catalog.js';
 
 const HIDDEN_GUIDE = 'hidden_guide';
 const INITIAL_KEY = 'Created at first start';
@@ -91,6 +92,16 @@ function Guide({ clusterKey, onHide }) {
       </ol>
     <//>`;
 }
+
+/** Takes the place of the overview while a new cluster has no store, and so nothing to report. */
+export const Unfounded = () => html`
+  <${Card} id="unfounded">
+    <${Empty} icon="flag" title="This cluster has no store yet">
+      Its database and disks are empty. When all nodes are running, found the store.<br />
+      If you expected to see data, mount the disks and start the other nodes instead.<br />
+      ${can('admin') && html`<${DialogButton} style="btn-primary mt-3" dialog=${html`<${FoundDialog} />`}>Found a new store<//>`}
+    <//>
+  <//>`;
 
 export function FirstRun() {
   const clusterKey = useResource('/admin/cluster-key', ['system']).data;

@@ -9,7 +9,7 @@ const ENDPOINT_STORAGE_KEY = 's3-endpoint';
 const EXAMPLE_BUCKET = 'backups';
 
 /** A dialog that only its Done button closes. */
-function SecretDialog({ title, wide, children }) {
+export function SecretDialog({ title, wide, children }) {
   const [warned, setWarned] = useState(false);
   const done = useRef(false);
   const owner = useRef(session.get()?.user);

@@ -4,7 +4,7 @@ import { describeEvents } from '../activity.js';
 import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
 import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
-import { FirstRun } from '../first-run.js';
+import { FirstRun, Unfounded } from '../first-run.js';
 import { Remedy } from '../remedies.js';
 import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
@@ -181,6 +181,11 @@ function useSafetyInputs() {
 }
 
 export function OverviewPage() {
+  const catalog = useResource('/admin/catalog', ['system']).data;
+  return catalog?.state === 'unfounded' ? html`<${PageHeader} title="Welcome to Kintsugi" /><${Unfounded} />` : html`<${Overview} />`;
+}
+
+function Overview() {
   const inputs = useSafetyInputs();
   const { durability, health, alerts } = inputs;
   const trees = inputs.trees.data?.trees;

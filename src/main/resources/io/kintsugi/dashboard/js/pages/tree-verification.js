@@ -13,7 +13,7 @@ function Outcome({ verification, corrupt }) {
   if (corrupt.length) return html`<${Status} tone="danger">${format.plural(corrupt.length, 'damaged copy', 'damaged copies')}<//>`;
   if (!verification) return html`<${Status} tone="secondary">Never verified<//>`;
   if (verification.sources.some(({ error }) => error)) return html`<${Status} tone="warning">Incomplete<//>`;
-  if (verification.status === 'running') return html`<${Status} value="running" />`;
+  if (verification.status !== 'completed') return html`<${Status} value=${verification.status} />`;
   if (verification.unreadable) return html`<${Status} tone="warning">${format.count(verification.unreadable)} could not be read<//>`;
   return html`<${Status} tone="success">${verification.corrupt ? 'No damage remains' : 'No damage found'}<//>`;
 }

@@ -1,8 +1,9 @@
 import { html, useEffect } from '../../lib.js';
 import { can, onSignedIn, request, send, session, signInAgain, useResource } from '../../api.js';
+import { SecretDialog } from '../../access/secret-dialogs.js';
 import { saveKeys } from '../../session-keys.js';
 import {
-  Card, Choices, Copyable, Detail, Dialog, DialogButton, Facts, Field, FormDialog, Loaded, Progress, Status, Time, showDialog,
+  Card, Choices, Copyable, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Progress, Status, Time, showDialog,
 } from '../../components.js';
 import * as format from '../../format.js';
 
@@ -109,24 +110,16 @@ function RebuildDialog({ state, dryRun }) {
     <//>`;
 }
 
-function FoundedDialog({ store }) {
-  const secrets = [['Administrator token', store.token], ['S3 access key', store.access_key], ['S3 secret key', store.secret_key]]
-    .filter(([, value]) => value);
-  return html`
-    <${Dialog} title="The store is founded">
-      <div class="fields">
-        <p class="full">
-          ${secrets.length ? 'Save these credentials now. They are not shown again.' : 'Use the configured credentials, or those in the output of the node.'}
-        </p>
-        ${secrets.map(([label, value]) => html`<div class="full"><div class="form-label">${label}</div><${Copyable} block text=${value} /></div>`)}
-        <p class="full detail">Store ID: ${store.cluster_id}</p>
-      </div>
-    <//>`;
-}
+const FoundedDialog = ({ secrets }) => html`
+  <${SecretDialog} title="The store is founded">
+    ${secrets.map(([label, value]) => html`<div class="mb-3"><div class="form-label">${label}</div><${Copyable} block text=${value} /></div>`)}
+  <//>`;
 
 async function foundStore({ force }) {
   const store = await request('POST', '/api/v1/cluster/found', { force });
-  showDialog(html`<${FoundedDialog} store=${store} />`);
+  const secrets = [['Administrator token', store.token], ['S3 access key', store.access_key], ['S3 secret key', store.secret_key]]
+    .filter(([, value]) => value);
+  if (secrets.length) showDialog(html`<${FoundedDialog} secrets=${secrets} />`);
   if (!store.token) return;
   // The temporary token of this session has ended with the founding.
   const user = await send('POST', '/api/v1/session', null, { Authorization: `Bearer ${store.token}` });
@@ -134,8 +127,8 @@ async function foundStore({ force }) {
   onSignedIn(user);
 }
 
-const FoundDialog = () => html`
-  <${FormDialog} title="Found a new store?" submitLabel="Found the store" danger onSubmit=${foundStore}>
+export const FoundDialog = () => html`
+  <${FormDialog} title="Found a new store?" submitLabel="Found the store" done="The store is founded" danger onSubmit=${foundStore}>
     <p class="full">
       This starts an empty store on the blank origins. <strong>Do not do this if the cluster has lost its database</strong>:
       its other nodes would refuse to join. Start them and rebuild the catalog instead.
