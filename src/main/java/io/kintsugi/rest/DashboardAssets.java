@@ -1,11 +1,13 @@
 package io.kintsugi.rest;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.rest.support.BrowserIsolationHeaders;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.ext.web.Route;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
-import io.vertx.ext.web.handler.StaticHandler;
-import java.time.Duration;
+import java.util.Map;
 import java.util.regex.Pattern;
 
 /// Serves the dashboard at `/` and its files under `/ui/`, from the class path. The files contain
@@ -19,52 +21,58 @@ final class DashboardAssets {
           + " frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
   /// Excludes directories and the example pages that some WebJars contain.
-  private static final Pattern ASSET = Pattern.compile("[\\w./-]+\\.(js|css|svg|woff2)");
+  private static final Pattern ASSET = Pattern.compile("/ui/([\\w./-]+\\.(?:js|css|svg|woff2))");
 
-  private static final Duration LIBRARY_MAX_AGE = Duration.ofDays(365);
-  private static final String FILES = "io/kintsugi/dashboard";
+  private static final Map<String, String> CONTENT_TYPES =
+      Map.of(
+          "html", "text/html; charset=utf-8",
+          "js", "text/javascript; charset=utf-8",
+          "css", "text/css; charset=utf-8",
+          "svg", "image/svg+xml",
+          "woff2", "font/woff2");
+
+  /// The path of a library includes its version, so its content never changes.
+  private static final String CACHE_FOR_A_YEAR = "public, immutable, max-age=31536000";
+
+  private static final String NO_CACHE = "no-cache";
+  private static final String OWN_FILES = "io/kintsugi/dashboard/";
 
   private DashboardAssets() {}
 
   static void mount(Router router) {
-    var ownFiles = StaticHandler.create(FILES).setCachingEnabled(false);
-    router
-        .route("/")
-        .method(HttpMethod.GET)
-        .method(HttpMethod.HEAD)
-        .handler(context -> {
-          addHeaders(context);
-          context.response().putHeader("Cache-Control", "no-cache");
-          ownFiles.handle(context);
-        });
-    mount(router, "/ui/webjars/*", libraries("META-INF/resources/webjars"));
-    mount(router, "/ui/_static/*", libraries("META-INF/resources/_static"));
-    mount(router, "/ui/*", ownFiles);
+    route(router, "/").handler(context -> send(context, OWN_FILES + "index.html", NO_CACHE));
+    route(router, "/ui/*").handler(DashboardAssets::sendAsset);
   }
 
-  /// The path of a library includes its version, so its content never changes.
-  private static StaticHandler libraries(String root) {
-    return StaticHandler.create(root).setMaxAgeSeconds(LIBRARY_MAX_AGE.toSeconds());
+  private static Route route(Router router, String path) {
+    return router.route(path).method(HttpMethod.GET).method(HttpMethod.HEAD);
   }
 
-  private static void mount(Router router, String path, StaticHandler files) {
-    router
-        .route(path)
-        .method(HttpMethod.GET)
-        .method(HttpMethod.HEAD)
-        .handler(context -> {
-          if (ASSET.matcher(context.normalizedPath()).matches()) {
-            addHeaders(context);
-            files.handle(context);
-          } else {
-            context.next();
-          }
-        });
+  private static void sendAsset(RoutingContext context) {
+    var asset = ASSET.matcher(context.normalizedPath());
+    if (!asset.matches()) {
+      context.next();
+      return;
+    }
+    var name = asset.group(1);
+    if (name.startsWith("webjars/") || name.startsWith("_static/")) {
+      send(context, "META-INF/resources/" + name, CACHE_FOR_A_YEAR);
+    } else {
+      send(context, OWN_FILES + name, NO_CACHE);
+    }
   }
 
-  private static void addHeaders(RoutingContext context) {
-    context
-        .response()
-        .putHeader(BrowserIsolationHeaders.CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY);
+  private static void send(RoutingContext context, String file, String cacheControl) {
+    var type = requireNonNull(CONTENT_TYPES.get(file.substring(file.lastIndexOf('.') + 1)));
+    BundledFiles.send(
+        context,
+        file,
+        Map.of(
+            "Content-Type",
+            type,
+            "Cache-Control",
+            cacheControl,
+            BrowserIsolationHeaders.CONTENT_SECURITY_POLICY,
+            CONTENT_SECURITY_POLICY));
   }
 }

@@ -467,17 +467,8 @@ final class RestRequestPipeline {
       case RestResponse.RawJson(_, var body) -> sendBody(context, JSON, body.toBuffer());
       case RestResponse.EncodedJson(_, var body) -> end(context.request(), JSON, body);
       case RestResponse.Text(_, var type, var text) -> sendBody(context, type, Buffer.buffer(text));
-      case RestResponse.File(_, var type, _) when isHead(context.request()) ->
-          end(context.request(), type, null);
       case RestResponse.File(_, var type, var path) ->
-          response
-              .putHeader(HttpHeaders.CONTENT_TYPE, type)
-              .sendFile(path)
-              .onFailure(cause -> {
-                if (!response.headWritten()) {
-                  context.fail(cause);
-                }
-              });
+          BundledFiles.send(context, path, Map.of("Content-Type", type));
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
         sendBody(context, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);

@@ -414,6 +414,24 @@ class DashboardIT extends DashboardFixture {
     }
   }
 
+  /// The node runs in its data directory.
+  @Test
+  void filesInTheWorkingDirectoryDoNotReplaceTheDashboard() throws Exception {
+    var planted =
+        Map.of(
+            "/", "io/kintsugi/dashboard/index.html",
+            "/ui/js/main.js", "io/kintsugi/dashboard/js/main.js",
+            "/docs/swagger-ui.css", "META-INF/resources/webjars/swagger-ui/5.35.1/swagger-ui.css");
+    for (var entry : planted.entrySet()) {
+      var file = node.data().resolve(entry.getValue());
+      Files.createDirectories(file.getParent());
+      Files.writeString(file, "planted");
+      assertThat(rest.get(entry.getKey()).response().body())
+          .as(entry.getKey())
+          .hasSizeGreaterThan(100);
+    }
+  }
+
   private String storedKey(String name) {
     return String.valueOf(
         browser

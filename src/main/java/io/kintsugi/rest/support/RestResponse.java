@@ -30,7 +30,7 @@ public sealed interface RestResponse {
 
   record Text(int status, String contentType, String text) implements RestResponse {}
 
-  /// A file from the class path, sent without being loaded into memory.
+  /// A file from the class path.
   record File(int status, String contentType, String path) implements RestResponse {}
 
   /// Buffered binary content; `bytes` is null for a HEAD request.
