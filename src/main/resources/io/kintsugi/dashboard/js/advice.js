@@ -19,7 +19,7 @@ const CONTROLS = [
   [/^plan/, () => ['the capacity plan', '#/origins?tab=plan']],
   [/^pool|^PATCH \/api\/v1\/pool/, () => ['the pool settings', '#/origins?tab=pool']],
   [/^(origins|nodes)/, () => ['Nodes and origins', '#/origins']],
-  [/^policy/, () => ['Policies', '#/policies']],
+  [/^policy/, () => ['Scan and heal', '#/policies']],
   [/^(catalog|rebuild-catalog|cluster-key)/, () => ['System', '#/system']],
   [/^(keys|tokens)/, () => ['Access keys', '#/keys']],
   [/^channels/, () => ['Channels', '#/alerts?tab=channels']],

@@ -23,21 +23,22 @@ import { UsersPage } from './pages/users.js';
 const SESSION_RETRY_MILLIS = 2_000;
 const MONITOR = 'monitoring:read';
 
+/** A page needs `monitoring:read` unless it names another permission, or null for none. */
 const PAGES = [
   { name: '', title: 'Overview', icon: 'shield-check', component: OverviewPage },
   { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage, permission: null },
-  { name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
-  { name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
-  { name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
-  { name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
-  { name: 'query', title: 'Query', icon: 'search', component: QueryPage },
-  { name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
-  { name: 'users', title: 'Users', icon: 'people', component: UsersPage, permission: 'admin' },
-  { name: 'audit', title: 'Audit log', icon: 'journal-text', component: AuditPage, permission: 'admin' },
-  { name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
-  { name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
-  { name: 'policies', title: 'Policies', icon: 'sliders', component: PoliciesPage },
-  { name: 'system', title: 'System', icon: 'gear', component: SystemPage },
+  { section: 'Storage', name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
+  { section: 'Storage', name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
+  { section: 'Storage', name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
+  { section: 'Storage', name: 'policies', title: 'Scan and heal', icon: 'sliders', component: PoliciesPage },
+  { section: 'Monitoring', name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
+  { section: 'Monitoring', name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
+  { section: 'Monitoring', name: 'query', title: 'Query', icon: 'search', component: QueryPage },
+  { section: 'Administration', name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
+  { section: 'Administration', name: 'users', title: 'Users', icon: 'people', component: UsersPage, permission: 'admin' },
+  { section: 'Administration', name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
+  { section: 'Administration', name: 'audit', title: 'Audit log', icon: 'journal-text', component: AuditPage, permission: 'admin' },
+  { section: 'Administration', name: 'system', title: 'System', icon: 'gear', component: SystemPage },
 ];
 
 const canOpen = ({ permission = MONITOR }) => permission === null || can(permission);
@@ -82,7 +83,7 @@ async function signOut() {
 
 function Navigation({ route }) {
   const alerts = useResource(can(MONITOR) ? OPEN_ALERTS : null, ['alert']).data?.alerts ?? [];
-  const unacknowledged = alerts.filter((alert) => !alert.acknowledged).length;
+  const unacknowledged = alerts.filter((alert) => !alert.acknowledged && !alert.clear_since).length;
   const sections = Map.groupBy(PAGES.filter(canOpen), (page) => page.section);
   return html`
     <nav aria-label="Main">
@@ -93,7 +94,7 @@ function Navigation({ route }) {
             <${Icon} name=${page.icon} />${page.title}
             ${page.name === 'alerts' && unacknowledged > 0 && html`<span class="badge">${unacknowledged}</span>`}
           </a>`)}`)}
-      <a href="/docs" target="_blank"><${Icon} name="braces" />API reference</a>
+      ${can(MONITOR) && html`<a href="/docs" target="_blank"><${Icon} name="braces" />API reference</a>`}
     </nav>`;
 }
 

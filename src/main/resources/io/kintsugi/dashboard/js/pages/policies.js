@@ -74,7 +74,7 @@ export function PoliciesPage() {
   const scanPolicy = useResource('/admin/policy/scan', [], 0);
   const healPolicy = useResource('/admin/policy/heal', [], 0);
   return html`
-    <${PageHeader} title="Policies" subtitle="Changes apply immediately on every node" />
+    <${PageHeader} title="Scan and heal" subtitle="Changes to these policies apply immediately on every node" />
     <div class="columns even">
       <${PolicyCard} title="Scan policy" resource=${scanPolicy} fields=${scanFields} put=${putScanPolicy} />
       <${PolicyCard} title="Heal policy" resource=${healPolicy} fields=${healFields} put=${putHealPolicy} />

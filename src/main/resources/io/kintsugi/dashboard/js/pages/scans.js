@@ -107,7 +107,7 @@ export function RecentScans() {
       <${Loaded} resource=${scans}>
         ${(data) => html`
           <${Table} rows=${data.scans} columns=${SCAN_COLUMNS} rowKey=${(scan) => scan.scan_id}
-            empty=${html`<${Empty} icon="search" title="No scans yet">Scans run on the schedule set under <a href="#/policies">Policies</a>.<//>`} />`}
+            empty=${html`<${Empty} icon="search" title="No scans yet">Scans run on the schedule set under <a href="#/policies">Scan and heal</a>.<//>`} />`}
       <//>
       ${(after || next) && html`
         <footer>
