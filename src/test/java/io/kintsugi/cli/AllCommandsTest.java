@@ -41,10 +41,12 @@ class AllCommandsTest {
           "origins stats x",
           "origins rebalance x",
           "origins drain x --status",
-          "trees verify x --status");
+          "trees verify x --status",
+          "trees verify x --cancel");
 
-  /// Operations that serve data, probes, browsers or scrapers instead of administrators, and the
-  /// heal backlog, which `tasks` obtains as part of the task list.
+  /// Operations that serve data, probes, browsers or scrapers instead of administrators, the bucket
+  /// settings that any S3 client can change, and the heal backlog, which `tasks` obtains as part of
+  /// the task list.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
@@ -54,6 +56,10 @@ class AllCommandsTest {
               + "|/api/v1/login.*"
               + "|/api/v1/(buckets|trees)/[^/]+/(versions|object(/.*)?|delete|rights|share)"
               + "|/api/v1/shared|/api/v1/session/buckets"
+              + "|/api/v1/(buckets|trees)/[^/]+/uploads.*"
+              + "|/api/v1/buckets/[^/]+/(settings|versioning|encryption|object-lock|tagging|cors)"
+              + "|/api/v1/buckets/[^/]+/(public-access-block|policy.*)|/api/v1/bucket-exposure"
+              + "|/api/v1/monitoring/history|/api/v1/analytics/(metrics|tags)|/api/v1/pool/layouts"
               + "|/admin/heal/backlog");
 
   private static final String RESPONSE =
@@ -161,6 +167,8 @@ class AllCommandsTest {
         }
       }
     }
+    // The counterpart of S3's CreateBucket; `buckets add` uses PUT, which takes more settings.
+    operations.remove("POST /api/v1/buckets/{name}");
     assertThat(operations)
         .hasSizeGreaterThan(60)
         .filteredOn(operation -> !wasRequested(operation))

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Cuts the node that runs the journal off from its peers, but not from the database or its clients
-/// (F3). It changes routing rules, so only `bin/torture cluster` runs it, in its own network
+/// (F3). It changes routing rules, so only `bin/torture scenarios` runs it, in its own network
 /// namespace.
 class ClusterPartitionScenario {
   @TempDir private Path root;

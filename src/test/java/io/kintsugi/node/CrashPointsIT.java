@@ -19,6 +19,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
@@ -30,13 +31,14 @@ import org.junit.jupiter.api.io.TempDir;
 /// must persist, unacknowledged ones must be atomic, a deep scan must be clean and no file may
 /// leak.
 ///
-/// Runs a seeded sample by default. Use `-Dkintsugi.points=all` for every case, or a pattern such
-/// as `-Dkintsugi.points=HEAL_FILE@move`.
+/// Runs a seeded sample by default. Use `-Dkintsugi.points=all` for every case, `2/6` for every
+/// sixth starting with the second, or a pattern such as `HEAL_FILE@move`.
 @ExtendWith(NodeLogs.class)
 @Tag("smoke")
 class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
   private static final boolean ALL = !POINTS.equals("some");
+  private static final Pattern PART = Pattern.compile("([1-9]\\d*)/([1-9]\\d*)");
   private static final long SEED = Long.getLong("kintsugi.seed", 258_373);
   private static final int SAMPLE_SIZE = Boolean.getBoolean("kintsugi.long") ? 5 : 2;
   private static final int MAX_STARTUP_HITS = 8;
@@ -75,6 +77,14 @@ class CrashPointsIT {
 
   private static List<CrashCase> cases() {
     var all = CrashCase.matrix();
+    var part = PART.matcher(POINTS);
+    if (part.matches()) {
+      int first = Integer.parseInt(part.group(1)) - 1;
+      int step = Integer.parseInt(part.group(2));
+      return IntStream.iterate(first, i -> i < all.size(), i -> i + step)
+          .mapToObj(all::get)
+          .toList();
+    }
     if (ALL) {
       var filter = Pattern.compile(POINTS);
       return all.stream()

@@ -73,7 +73,8 @@ class DashboardJourneyIT {
     browser.assertAccessible();
 
     browser.click("Save the key");
-    browser.type("[name=copy]", Files.writeString(temp.resolve("other"), "0".repeat(64)).toString());
+    browser.type(
+        "[name=copy]", Files.writeString(temp.resolve("other"), "0".repeat(64)).toString());
     browser.click("I have a copy");
     browser.awaitText("dialog [role=alert]", "not this store's cluster key");
     browser.type("[name=copy]", cluster.data("n1").resolve("cluster.key").toString());
@@ -87,7 +88,7 @@ class DashboardJourneyIT {
 
     browser.click("Create bucket");
     browser.type("[name=name]", "backups");
-    browser.driver().findElement(By.name("versioning")).click();
+    browser.click(By.name("versioning"));
     browser.click("Create");
     browser.awaitText("#first-run", "3 of 5 done");
 
@@ -137,6 +138,7 @@ class DashboardJourneyIT {
     browser.click("backups");
     browser.type("#upload", Files.writeString(temp.resolve("notes.txt"), NOTES).toString());
     browser.awaitText("#objects", "notes.txt");
+    browser.click(By.cssSelector("#uploads .btn-close"));
     browser.click("notes.txt");
     browser.awaitText("#preview", NOTES);
     browser.click("Delete");
@@ -147,9 +149,9 @@ class DashboardJourneyIT {
     browser.click("backups");
     browser.awaitText("#objects", "snapshots");
     assertThat(contentOf("#objects")).doesNotContain("notes.txt");
-    browser.driver().findElement(By.name("deleted")).click();
+    browser.click(By.name("deleted"));
     browser.awaitText("#objects", "notes.txt");
-    browser.driver().findElement(By.xpath("//tr[contains(., 'notes.txt')]//button[.='Restore']")).click();
+    browser.click(By.xpath("//tr[contains(., 'notes.txt')]//button[.='Restore']"));
     browser.awaitText(".toasts", "Restored");
     browser.click("notes.txt");
     browser.awaitText("#preview", NOTES);
@@ -160,19 +162,19 @@ class DashboardJourneyIT {
     browser.click("Share");
     browser.click("Create link");
     var link = contentOf("#share-link code").replace(cluster.node("n2").httpUrl(), "");
-    browser.driver().findElement(By.cssSelector("dialog .btn-close")).click();
+    browser.click(By.cssSelector("dialog .btn-close"));
     try (var recipient = new RestTestClient(URI.create(cluster.node("n3").httpUrl()).getPort())) {
       assertThat(recipient.get(link).response().body()).isEqualTo(NOTES);
     }
   }
 
   private void replaceDisk() throws Exception {
-    var disk = cluster.data("n3").resolve("origins/n3-disk-1");
+    var disk = cluster.data("n3").resolve("origins/disk-1");
     Files.move(disk, temp.resolve("broken-disk"));
     Files.createDirectory(disk);
     browser.click("Nodes and origins");
     browser.awaitText("main", "n3-disk-1");
-    browser.driver().findElement(By.cssSelector("[aria-label='Manage n3-disk-1']")).click();
+    browser.click(By.cssSelector("[aria-label='Manage n3-disk-1']"));
     browser.click("Check now");
     browser.click("Replace");
     browser.awaitText("dialog", "Use the blank disk");

@@ -106,8 +106,8 @@ final class HeadlessBrowser implements AutoCloseable {
   }
 
   void awaitText(String selector, String text) {
-    eventually(() ->
-            assertThat(driver.findElement(By.cssSelector(selector)).getText()).contains(text));
+    eventually(
+        () -> assertThat(driver.findElement(By.cssSelector(selector)).getText()).contains(text));
   }
 
   void awaitAbsent(String selector) {
@@ -118,25 +118,29 @@ final class HeadlessBrowser implements AutoCloseable {
   void click(String text) {
     var control = "*[self::a or self::button][normalize-space()='" + text + "']";
     eventually(() -> {
-          boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
-          driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
-        });
+      boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
+      driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
+    });
+  }
+
+  void click(By control) {
+    eventually(() -> driver.findElement(control).click());
   }
 
   /// Clicks the button with this text in the list item that has the given title.
   void clickInItem(String title, String text) {
     var button = "//li[.//strong='%s']//button[normalize-space()='%s']".formatted(title, text);
-    eventually(() -> driver.findElement(By.xpath(button)).click());
+    click(By.xpath(button));
   }
 
   void type(String selector, CharSequence... keys) {
     eventually(() -> {
-          var field = driver.findElement(By.cssSelector(selector));
-          if (field.isDisplayed()) {
-            field.clear();
-          }
-          field.sendKeys(keys);
-        });
+      var field = driver.findElement(By.cssSelector(selector));
+      if (field.isDisplayed()) {
+        field.clear();
+      }
+      field.sendKeys(keys);
+    });
   }
 
   /// Chooses the option with this text in the `select` element with this name.

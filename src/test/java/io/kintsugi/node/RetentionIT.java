@@ -179,7 +179,7 @@ class RetentionIT {
         .containsExactly("1", "1", "1");
 
     assertThat(cli(set + " metrics=30d").out()).contains("metrics for 30d");
-    assertThat(sweep().findValuesAsText("count")).containsExactly("1", "1");
+    assertThat(sweep().findValuesAsText("count")).containsExactly("0", "1", "1");
     cli("gc run");
     await()
         .atMost(Duration.ofSeconds(60))

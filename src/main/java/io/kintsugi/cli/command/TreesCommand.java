@@ -194,8 +194,12 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   int verify(
       @Parameters(paramLabel = "BUCKET") String name,
       @Option(names = "--status", description = "Only shows progress.") boolean status,
-      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch,
+      @Option(names = "--cancel", description = "Stops the running verification.") boolean cancel) {
     var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
+    if (cancel) {
+      return printMessage(api().delete(path), "Cancelled the verification of " + name);
+    }
     var data = status ? api().get(path) : api().post(path, AdminApiClient.object());
     if (watch) {
       var bar = new ProgressBar(root().json() ? err() : out(), name);
@@ -222,6 +226,27 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
     return intact && TreeVerificationPrinter.isComplete(status)
         ? KintsugiCli.EXIT_OK
         : KintsugiCli.EXIT_FAILED;
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows what is known about the safety of each tree's files.")
+  int durability() {
+    var data = api().get("/api/v1/durability/trees");
+    var table =
+        new TextTable(
+            "BUCKET", "SOURCES DOWN", "FILES", "FEWEST COPIES", "CORRUPT", "SKIPPED", "VERIFIED");
+    for (var tree : data.path("trees")) {
+      table.row(
+          tree.path("name").asText(),
+          tree.path("unreachable_origins").size() + " of " + tree.path("origins").size(),
+          tree.at("/replicas/files").asText("-"),
+          tree.at("/replicas/fewest_copies").asText("-"),
+          tree.path("corrupt").asText(),
+          tree.path("unreadable").asText(),
+          tree.path("verified_at").asText("never"));
+    }
+    return printTable(data, table, "No trees.");
   }
 
   @Command(

@@ -23,7 +23,7 @@ async function keyIdOf(file) {
   return new DataView(await crypto.subtle.deriveBits(derivation, key, 32)).getUint32(0).toString(16).padStart(8, '0');
 }
 
-function ClusterKeyDialog({ clusterKey: { file, node } }) {
+export function ClusterKeyDialog({ clusterKey: { file, node } }) {
   const confirm = async ({ copy }) => request('POST', '/admin/cluster-key/confirm', copy ? { key_id: await keyIdOf(copy) } : {});
   return html`
     <${FormDialog} title="Save the cluster key" submitLabel="I have a copy" done="The copy of the cluster key is confirmed" onSubmit=${confirm}>

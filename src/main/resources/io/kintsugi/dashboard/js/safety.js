@@ -254,7 +254,10 @@ const isDatabaseDown = ({ health }) => current(health)?.components.database?.sta
  * Drops the responses that may be outdated: those whose latest request failed, and while the database
  * is down those that come from it, because their requests can hang for a long time before they fail.
  */
-export function withoutOutdated(inputs) {
+export function withoutOutdated(responses) {
+  // The health check also answers a caller whose session has ended, but without the components.
+  const anonymous = responses.health.data && !responses.health.data.components;
+  const inputs = anonymous ? { ...responses, health: { error: new Error('The session has ended.') } } : responses;
   const down = isDatabaseDown(inputs) && new Error('The database does not respond.');
   const fresh = Object.keys(INPUTS).map((name) => {
     const error = inputs[name].error ?? (FROM_DATABASE.includes(name) && down);

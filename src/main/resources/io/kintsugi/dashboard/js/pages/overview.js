@@ -154,7 +154,7 @@ function Components({ health, obstacle }) {
   const stateOf = (name, { status }) => ((name === 'heal' || (name === 'scanner' && obstacle === 'stopped')) && obstacle) || status;
   return html`
     <${Loaded} resource=${health}>
-      ${({ components = {} }) => html`
+      ${({ components }) => html`
         <div class="card-body d-flex flex-wrap gap-2">
           ${Object.entries(components).map(([name, part]) => {
             const state = stateOf(name, part);

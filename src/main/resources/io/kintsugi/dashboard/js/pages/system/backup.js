@@ -2,6 +2,7 @@ import { html } from '../../lib.js';
 import { can, useResource } from '../../api.js';
 import { notifyChange } from '../../events.js';
 import { ActionButton, Card, Detail, DialogButton, Facts, Field, FormDialog, Icon, Loaded, Status, showDialog, toast } from '../../components.js';
+import { ClusterKeyDialog } from '../../first-run.js';
 import * as format from '../../format.js';
 import { createBackup, restoreBackup } from './backup-file.js';
 
@@ -74,9 +75,10 @@ const BackupCard = () => html`
 
 function ClusterKeyCard() {
   const clusterKey = useResource('/admin/cluster-key', ['system']);
-  const unconfirmed = clusterKey.data?.copy_confirmed === false;
+  const confirm = clusterKey.data?.copy_confirmed === false && can('admin') && html`
+    <${DialogButton} dialog=${html`<${ClusterKeyDialog} clusterKey=${clusterKey.data} />`}>Save the key<//>`;
   return html`
-    <${Card} title="Cluster key" id="cluster-key" actions=${unconfirmed && can('admin') && html`<a class="btn btn-sm btn-default" href="#/">Confirm a copy</a>`}>
+    <${Card} title="Cluster key" id="cluster-key" actions=${confirm}>
       <${Loaded} resource=${clusterKey}>
         ${(key) => html`
           <${Facts} items=${[
