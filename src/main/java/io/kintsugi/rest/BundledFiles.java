@@ -41,7 +41,7 @@ final class BundledFiles {
           var response = context.response();
           headers.forEach(response::putHeader);
           response.putHeader(HttpHeaders.CONTENT_LENGTH, Integer.toString(content.length));
-          boolean isHead = context.request().method() == HttpMethod.HEAD;
+          boolean isHead = context.request().method().equals(HttpMethod.HEAD);
           write(response, content, isHead ? content.length : 0).onFailure(_ -> response.reset());
         });
   }
