@@ -23,6 +23,8 @@
         <include>docs/**</include>
         <include>deploy/**</include>
       </includes>
+      <!-- The Compose guide generates a cluster's secrets here. -->
+      <excludes><exclude>deploy/cluster/generated/**</exclude><exclude>deploy/cluster/secrets/**</exclude></excludes>
     </fileSet>
   </fileSets>
   <dependencySets>
