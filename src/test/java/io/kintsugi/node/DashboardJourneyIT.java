@@ -18,6 +18,7 @@ import org.openqa.selenium.Keys;
 
 /// Takes a new cluster into service with nothing but a browser, and later repairs it. Neither the
 /// command line nor the REST API changes anything.
+@SuppressWarnings("NullAway.Init")
 class DashboardJourneyIT {
   private static final String PASSWORD = "correct horse battery";
   private static final String NOTES = "Mend it with gold.";
