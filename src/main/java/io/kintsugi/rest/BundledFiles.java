@@ -22,16 +22,14 @@ final class BundledFiles {
   /// A client that does not read holds one such slice.
   private static final int SLICE_BYTES = 32 << 10;
 
-  private static final Cache<String, byte @Nullable []> CONTENTS =
+  private final Cache<String, byte @Nullable []> contents =
       Caffeine.newBuilder().softValues().build();
 
-  private BundledFiles() {}
-
   /// Responds with the file, or passes the request on if there is no such file.
-  static void send(RoutingContext context, String path, Map<String, String> headers) {
+  void send(RoutingContext context, String path, Map<String, String> headers) {
     context
         .vertx()
-        .executeBlocking(() -> CONTENTS.get(path, BundledFiles::read), false)
+        .executeBlocking(() -> contents.get(path, BundledFiles::read), false)
         .onFailure(context::fail)
         .onSuccess(content -> {
           if (content == null) {

@@ -37,18 +37,18 @@ final class DashboardAssets {
   private static final String NO_CACHE = "no-cache";
   private static final String OWN_FILES = "io/kintsugi/dashboard/";
 
-  private DashboardAssets() {}
+  private final BundledFiles files = new BundledFiles();
 
-  static void mount(Router router) {
+  void mount(Router router) {
     route(router, "/").handler(context -> send(context, OWN_FILES + "index.html", NO_CACHE));
-    route(router, "/ui/*").handler(DashboardAssets::sendAsset);
+    route(router, "/ui/*").handler(this::sendAsset);
   }
 
   private static Route route(Router router, String path) {
     return router.route(path).method(HttpMethod.GET).method(HttpMethod.HEAD);
   }
 
-  private static void sendAsset(RoutingContext context) {
+  private void sendAsset(RoutingContext context) {
     var asset = ASSET.matcher(context.normalizedPath());
     if (!asset.matches()) {
       context.next();
@@ -62,9 +62,9 @@ final class DashboardAssets {
     }
   }
 
-  private static void send(RoutingContext context, String file, String cacheControl) {
+  private void send(RoutingContext context, String file, String cacheControl) {
     var type = requireNonNull(CONTENT_TYPES.get(file.substring(file.lastIndexOf('.') + 1)));
-    BundledFiles.send(
+    files.send(
         context,
         file,
         Map.of(

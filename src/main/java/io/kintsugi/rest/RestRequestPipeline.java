@@ -98,6 +98,8 @@ final class RestRequestPipeline {
 
   private final LogThrottle authenticatedLog;
 
+  private final BundledFiles bundledFiles = new BundledFiles();
+
   RestRequestPipeline(
       RuntimeEnvironment env, RestAccessControl accessControl, ConnectionLimiter connections) {
     this.env = env;
@@ -468,7 +470,7 @@ final class RestRequestPipeline {
       case RestResponse.EncodedJson(_, var body) -> end(context.request(), JSON, body);
       case RestResponse.Text(_, var type, var text) -> sendBody(context, type, Buffer.buffer(text));
       case RestResponse.File(_, var type, var path) ->
-          BundledFiles.send(context, path, Map.of("Content-Type", type));
+          bundledFiles.send(context, path, Map.of("Content-Type", type));
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
         sendBody(context, headers.getOrDefault("Content-Type", "application/octet-stream"), bytes);

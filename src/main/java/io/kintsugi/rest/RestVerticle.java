@@ -216,7 +216,7 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(events.routes());
     var router = router(env, pipeline, contract, routes);
     events.start(router);
-    DashboardAssets.mount(router);
+    new DashboardAssets().mount(router);
     return new HttpListeners(
             vertx, options, hosts, "--http-port", router, pipeline::onInvalidRequest)
         .limitedBy(connections)
