@@ -1,0 +1,45 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    name: ${{ matrix.command }} --part ${{ matrix.part }}/6
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [bin/torture, bin/verify --long]
+        part: [1, 2, 3, 4, 5, 6]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    container:
+      image: buildpack-deps:bookworm-scm
+      # The host's /dev shows the loop devices that are created after the container has started.
+      options: --privileged --init --shm-size 1g --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # The upgrade tests build earlier commits.
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - name: Install the test tools
+        # This part has no test class, so the command only installs and builds.
+        run: bin/verify --all --part 9999/9999
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: minio
+          create-args: --channel conda-forge minio-server minio-client
+          micromamba-root-path: /opt/micromamba
+          init-shell: none
+      - run: PATH=$PATH:/opt/micromamba/envs/minio/bin ${{ matrix.command }} --part ${{ matrix.part }}/6
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: test-reports-${{ strategy.job-index }}
+          path: target/test-reports
