@@ -16,7 +16,7 @@
       <directoryMode>0755</directoryMode>
       <includes>
         <include>bin/jdk.sh</include>
-        <include>bin/compiler.options</include>
+        <include>bin/*.options</include>
         <include>verticles.json</include>
         <include>LICENSE</include>
         <include>*.md</include>

@@ -39,8 +39,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
       List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms256m");
   private static final List<String> PRODUCTION_OPTIONS =
       List.of(
-          "-XX:+UseParallelGC",
-          "--add-modules=jdk.incubator.vector",
+          "@" + Path.of("bin/node.options").toAbsolutePath(),
           "@" + Path.of("bin/compiler.options").toAbsolutePath());
 
   /// Keeps stopped nodes until the next start, because a failing test closes its nodes before their
