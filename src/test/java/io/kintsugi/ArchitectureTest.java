@@ -99,6 +99,7 @@ class ArchitectureTest {
           "OffHeapPool.HUGE_PAGES",
           "ReedSolomonCodec.CODECS",
           "TraceContext.LOCAL",
+          "VerifyBufferPool.SHARED",
           "GatewayMemoryLimiter.SHARED");
 
   /// Never modified after their class is initialized.

@@ -185,10 +185,16 @@ class SoakScenario {
     assertThat(issues).isPositive();
   }
 
-  /// The histogram counts within the pause of its collection, so it includes no new garbage.
+  /// The histogram counts within the pause of its collection, so it includes no new garbage. It
+  /// lists the gaps that the collector did not close as filler objects.
   private static long liveHeapBytes(RunningNode node) throws Exception {
-    var total = node.jcmd("GC.class_histogram").strip();
-    return Long.parseLong(total.substring(total.lastIndexOf(' ') + 1));
+    return node.jcmd("GC.class_histogram")
+        .lines()
+        .map(line -> line.strip().split(" +", -1))
+        .filter(columns -> columns.length > 3 && columns[0].matches("\\d+:"))
+        .filter(columns -> !columns[3].contains("jdk.internal.vm.Filler"))
+        .mapToLong(columns -> Long.parseLong(columns[2]))
+        .sum();
   }
 
   /// Leaves out mapped files, which the kernel drops before it runs out of memory.

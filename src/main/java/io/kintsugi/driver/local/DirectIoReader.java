@@ -77,7 +77,8 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
         name,
         () -> {
           var pending = new ArrayDeque<>(targets);
-          var buffer = OffHeapPool.HUGE_PAGES.acquire();
+          var page = OffHeapPool.HUGE_PAGES.tryLease();
+          var buffer = page == null ? OffHeapPool.BLOCKS.acquire() : page.bytes();
           try {
             long read = 0;
             while (read < requestedBytes) {
@@ -90,7 +91,11 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
             }
             return read;
           } finally {
-            OffHeapPool.HUGE_PAGES.release(buffer);
+            if (page == null) {
+              OffHeapPool.BLOCKS.release(buffer);
+            } else {
+              page.release().run();
+            }
           }
         });
   }

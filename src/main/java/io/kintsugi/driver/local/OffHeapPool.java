@@ -16,14 +16,18 @@ import org.jspecify.annotations.Nullable;
 /// the JVM copies an array for every system call. The leased buffers of a pool are limited by
 /// [MemoryBudgets#offHeapPoolBytes].
 final class OffHeapPool {
-  /// For direct reads and writes. Besides the leases, it holds one buffer per reading thread.
+  /// For direct reads and writes.
   static final OffHeapPool HUGE_PAGES = new OffHeapPool(HugePages.BYTES, HugePages::allocate);
 
-  /// For reads of one block through the page cache.
+  /// For reads of one block through the page cache, and for direct reads that get no huge page.
+  /// Besides the leases, it holds one buffer per reading thread.
   static final OffHeapPool BLOCKS =
       new OffHeapPool(
           BlockBufferPool.BLOCK_BYTES,
-          () -> Arena.ofAuto().allocate(BlockBufferPool.BLOCK_BYTES, 64).asByteBuffer());
+          () ->
+              Arena.ofAuto()
+                  .allocate(BlockBufferPool.BLOCK_BYTES, DirectIoReader.ALIGNMENT)
+                  .asByteBuffer());
 
   /// With assertions enabled, released buffers are overwritten to expose use after release.
   private static final boolean POISON_ON_RELEASE = OffHeapPool.class.desiredAssertionStatus();
@@ -46,6 +50,10 @@ final class OffHeapPool {
 
   int maxLeases() {
     return maxLeases;
+  }
+
+  int idleCount() {
+    return idle.size();
   }
 
   /// Returns a buffer for the duration of one read.

@@ -54,7 +54,6 @@ public final class ShardOrigin extends AbstractOrigin {
 
   private final KeyRing keys;
   private final OriginInitializer initializer;
-  public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
   private final BackgroundThrottle throttle;
   private final @Nullable ListingCache listings;
   private final DeviceMonitor deviceMonitor;

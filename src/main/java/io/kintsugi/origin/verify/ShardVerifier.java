@@ -149,7 +149,7 @@ public final class ShardVerifier {
                 readBytes))
         .onSuccess(_ -> origin.healthTracker().recordDataRead())
         // After a timeout, a read may still be writing to the buffer.
-        .onSuccess(_ -> origin.verifyBuffers.release(window))
+        .onSuccess(_ -> VerifyBufferPool.SHARED.release(window))
         .onComplete(_ -> shard.release().run());
   }
 
@@ -253,7 +253,7 @@ public final class ShardVerifier {
 
   private Future<Integer> checkBuffered(long offset, int length) {
     if (window.length < length) {
-      window = origin.verifyBuffers.acquire(length);
+      window = VerifyBufferPool.SHARED.acquire(length);
     }
     return readInto(window, offset, length)
         .map(read -> ByteBuffer.wrap(window, 0, read))
