@@ -256,7 +256,7 @@
         </configuration>
       </plugin></plugins></build>
     </profile>
-    <!-- The release archive. bin/kintsugi builds with -Drelease.skip. -->
+    <!-- The archive for all platforms, from which bin/release starts. bin/kintsugi builds with -Drelease.skip. -->
     <profile>
       <id>release</id>
       <activation><property><name>!release.skip</name></property></activation>
@@ -272,6 +272,15 @@
           <overrideGid>0</overrideGid><overrideGroupName>root</overrideGroupName>
         </configuration>
         <executions><execution><phase>package</phase><goals><goal>single</goal></goals></execution></executions>
+      </plugin>
+      <!-- The SBOM; only bin/release calls it. -->
+      <plugin>
+        <groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId><version>2.9.3</version>
+        <configuration>
+          <projectType>application</projectType>
+          <outputFormat>json</outputFormat>
+          <includeLicenseText>true</includeLicenseText>
+        </configuration>
       </plugin></plugins></build>
     </profile>
     <!-- A separate output directory, so that bin/verify can run the linters while the tests run. -->

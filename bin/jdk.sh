@@ -5,12 +5,14 @@ if [ "$(locale charmap 2>/dev/null || true)" != UTF-8 ]; then
   export LC_ALL=C.UTF-8
 fi
 
-# The argument is the tool that the installation must contain.
+# The argument is the tool that the installation must contain. Only JAVA25_HOME overrides the
+# runtime that a release includes.
 find_java_home() {
-  local candidate on_path
+  local candidate on_path bundled=${BASH_SOURCE[0]%/bin/jdk.sh}/runtime
   on_path=$(readlink -f "$(command -v java)" 2>/dev/null) || true
-  for candidate in "${JAVA25_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/temurin-25-jdk* /usr/lib/jvm/*-25-* \
-      /usr/lib/jvm/*25* "${HOME:-}"/.sdkman/candidates/java/25* /opt/*jdk*25* "${on_path%/bin/java}"; do
+  for candidate in "${JAVA25_HOME:-}" "$bundled" "${JAVA_HOME:-}" /usr/lib/jvm/temurin-25-jdk* \
+      /usr/lib/jvm/*-25-* /usr/lib/jvm/*25* "${HOME:-}"/.sdkman/candidates/java/25* /opt/*jdk*25* \
+      "${on_path%/bin/java}"; do
     if [ -n "$candidate" ] && [ -x "$candidate/bin/$1" ] \
         && grep -q '^JAVA_VERSION="25' "$candidate/release" 2>/dev/null; then
       export JAVA_HOME=$candidate

@@ -1,10 +1,12 @@
-# Build from the repository root, after `mvn package`:
+# Build from the repository root, after `bin/release`:
 #   docker build -f deploy/Dockerfile -t kintsugi .
-FROM eclipse-temurin:25-jre-noble AS unpack
-ADD target/kintsugi-*.tar.gz /release/
+ARG BASE=debian:13-slim
+
+FROM $BASE AS unpack
+ADD target/release/kintsugi-*-jre.tar.gz /release/
 RUN mv /release/kintsugi-* /opt/kintsugi
 
-FROM eclipse-temurin:25-jre-noble
+FROM $BASE
 # tini reaps the embedded PostgreSQL, which detaches from the node. New named volumes take their
 # owner from the mount points that are created here.
 # hadolint ignore=DL3008

@@ -1,13 +1,15 @@
-# One machine of the cluster in compose.yaml. Build from the repository root, after `mvn package`.
-FROM debian:13-slim AS unpack
-ADD target/kintsugi-*.tar.gz /release/
+# One machine of the cluster in compose.yaml. Build from the repository root, after `bin/release`.
+ARG BASE=debian:13-slim
+
+FROM $BASE AS unpack
+ADD target/release/kintsugi-*-jre.tar.gz /release/
 RUN mv /release/kintsugi-* /opt/kintsugi
 
-FROM debian:13-slim
+FROM $BASE
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install -y --no-install-recommends etcd-client etcd-server haproxy iproute2 \
-        openjdk-25-jre-headless patroni postgresql python3-etcd \
+        patroni postgresql python3-etcd \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \
