@@ -296,3 +296,453 @@ tests:
               summary: A standby of the database of a is not connected
               description: Run kintsugi nodes and start the standby.
       - {alertname: KintsugiDatabaseStandbyMissing, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_pool_used_ratio{job="kintsugi",instance="a",layout="2+1"}'
+        values: 0.99x89 0.5x30
+    alert_rule_test:
+      - {alertname: KintsugiPoolFull, eval_time: 4m}
+      - alertname: KintsugiPoolFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, layout: 2+1}
+            exp_annotations:
+              summary: The pool is more than 95% full for layout 2+1
+              description: Add an origin, or delete objects and run kintsugi gc run.
+      - {alertname: KintsugiPoolFull, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_pool_full_in_seconds{job="kintsugi",instance="a",layout="2+1"}'
+        values: 3600x89 9999999x30
+    alert_rule_test:
+      - {alertname: KintsugiPoolFullSoon, eval_time: 59m}
+      - alertname: KintsugiPoolFullSoon
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, layout: 2+1}
+            exp_annotations:
+              summary: The pool will be full for layout 2+1 within a week
+              description: kintsugi plan shows what another disk would give.
+      - {alertname: KintsugiPoolFullSoon, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_buckets_underprotected{job="kintsugi",instance="a"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiBucketUnderprotected, eval_time: 14m}
+      - alertname: KintsugiBucketUnderprotected
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Buckets have less protection than the pool allows
+              description: kintsugi durability names the buckets and what to do.
+      - {alertname: KintsugiBucketUnderprotected, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_objects_degraded{job="kintsugi",instance="a"}'
+        values: 3x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiRedundancyReduced, eval_time: 14m}
+      - alertname: KintsugiRedundancyReduced
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Objects survive fewer losses than their layout should
+              description: Check kintsugi durability and kintsugi heal list.
+      - {alertname: KintsugiRedundancyReduced, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_task_failure_age_seconds{job="kintsugi",instance="a",task="scan"}'
+        values: 60x89 7200x30
+    alert_rule_test:
+      - {alertname: KintsugiTaskFailed, eval_time: 0m}
+      - alertname: KintsugiTaskFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, task: scan}
+            exp_annotations:
+              summary: A scan task has failed in the last hour
+              description: Find the reason with kintsugi scan list or kintsugi heal list.
+      - {alertname: KintsugiTaskFailed, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_healing_stopped{job="kintsugi",instance="a"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiHealingStopped, eval_time: 29m}
+      - alertname: KintsugiHealingStopped
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Automatic healing is switched off
+              description: Run kintsugi system start, and check kintsugi policy heal.
+      - {alertname: KintsugiHealingStopped, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_verification_age_ratio{job="kintsugi",instance="a"}'
+        values: 2x89 0.5x30
+    alert_rule_test:
+      - {alertname: KintsugiVerificationAgeExceeded, eval_time: 0m}
+      - alertname: KintsugiVerificationAgeExceeded
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: A bucket has exceeded its maximum verification age
+              description: kintsugi status names the bucket.
+      - {alertname: KintsugiVerificationAgeExceeded, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_verification_bandwidth_ratio{job="kintsugi",instance="a"}'
+        values: 2x89 0.5x30
+    alert_rule_test:
+      - {alertname: KintsugiVerificationBandwidthTooLow, eval_time: 0m}
+      - alertname: KintsugiVerificationBandwidthTooLow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Scans cannot meet the maximum verification ages
+              description: Raise the bandwidth or widen the windows with kintsugi policy scan.
+      - {alertname: KintsugiVerificationBandwidthTooLow, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_read_only{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginReadOnly, eval_time: 0m}
+      - alertname: KintsugiOriginReadOnly
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas is read-only
+              description: Read the kernel log, and mount the file system writable.
+      - {alertname: KintsugiOriginReadOnly, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_safe_mode{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginInSafeMode, eval_time: 0m}
+      - alertname: KintsugiOriginInSafeMode
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas is in safe mode
+              description: Replace the disk, or fix it and run a Deep scan and kintsugi origins check.
+      - {alertname: KintsugiOriginInSafeMode, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_stalled{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginStalled, eval_time: 0m}
+      - alertname: KintsugiOriginStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Writes to origin nas make no progress
+              description: Check the kernel log and the cable or server.
+      - {alertname: KintsugiOriginStalled, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_degraded{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginDegraded, eval_time: 4m}
+      - alertname: KintsugiOriginDegraded
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas is degraded
+              description: kintsugi origins health shows the cause.
+      - {alertname: KintsugiOriginDegraded, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_disabled{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginDisabled, eval_time: 14m}
+      - alertname: KintsugiOriginDisabled
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas is disabled
+              description: Enable it with kintsugi origins set, or remove it.
+      - {alertname: KintsugiOriginDisabled, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_free_inodes{job="kintsugi",instance="a",origin="nas"}'
+        values: 500x89 50000x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginInodesLow, eval_time: 4m}
+      - alertname: KintsugiOriginInodesLow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas is running out of inodes
+              description: Delete other files on it, or drain it.
+      - {alertname: KintsugiOriginInodesLow, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_budget_exhausted{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginBudgetExhausted, eval_time: 0m}
+      - alertname: KintsugiOriginBudgetExhausted
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas has used up its monthly budget
+              description: Raise the budget with kintsugi origins set.
+      - {alertname: KintsugiOriginBudgetExhausted, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_device_failing{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiDeviceFailing, eval_time: 0m}
+      - alertname: KintsugiDeviceFailing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: The disk of origin nas is failing
+              description: Move its data with kintsugi origins drain.
+      - {alertname: KintsugiDeviceFailing, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_catalog_fenced{job="kintsugi",instance="a"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiCatalogFenced, eval_time: 0m}
+      - alertname: KintsugiCatalogFenced
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi}
+            exp_annotations:
+              summary: The catalog is fenced and serves no objects
+              description: Run kintsugi catalog for the reason.
+      - {alertname: KintsugiCatalogFenced, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_database_rebuild_age_seconds{job="kintsugi",instance="a"}'
+        values: 600x89 90000x30
+    alert_rule_test:
+      - {alertname: KintsugiDatabaseRebuilt, eval_time: 0m}
+      - alertname: KintsugiDatabaseRebuilt
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: A node has replaced its database within the last day
+              description: Check its system disk and memory.
+      - {alertname: KintsugiDatabaseRebuilt, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_node_up{job="kintsugi",instance="a",node="n2"}'
+        values: 0x89 1x30
+    alert_rule_test:
+      - {alertname: KintsugiClusterNodeDown, eval_time: 1m}
+      - alertname: KintsugiClusterNodeDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: Node n2 has left the cluster
+              description: Check the machine and its network, and run kintsugi nodes.
+      - {alertname: KintsugiClusterNodeDown, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_node_free_bytes{job="kintsugi",instance="a",node="n2"}'
+        values: 1000x89 9999999999x30
+    alert_rule_test:
+      - {alertname: KintsugiDataDirectoryFilling, eval_time: 1m}
+      - alertname: KintsugiDataDirectoryFilling
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: The data directory of node n2 has less than 2 GiB left
+              description: Free space on its file system or enlarge it.
+      - {alertname: KintsugiDataDirectoryFilling, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_node_clock_suspect{job="kintsugi",instance="a",node="n2"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiClockSuspect, eval_time: 4m}
+      - alertname: KintsugiClockSuspect
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: The clock of node n2 may be wrong
+              description: Compare it with that of the database's host.
+      - {alertname: KintsugiClockSuspect, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_node_certificate_remaining_seconds{job="kintsugi",instance="a",node="n2"}'
+        values: 86400x89 9999999x30
+    alert_rule_test:
+      - {alertname: KintsugiNodeCertificateExpiring, eval_time: 0m}
+      - alertname: KintsugiNodeCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: The bus certificate of node n2 expires within 30 days
+              description: Replace it and restart the node.
+      - {alertname: KintsugiNodeCertificateExpiring, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_https_certificate_remaining_seconds{job="kintsugi",instance="a",node="n2"}'
+        values: 86400x89 9999999x30
+    alert_rule_test:
+      - {alertname: KintsugiHttpsCertificateExpiring, eval_time: 0m}
+      - alertname: KintsugiHttpsCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: The HTTPS certificate of node n2 expires within 30 days
+              description: Replace it and send the node SIGHUP.
+      - {alertname: KintsugiHttpsCertificateExpiring, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_database_certificate_remaining_seconds{job="kintsugi",instance="a",node="n2"}'
+        values: 86400x89 9999999x30
+    alert_rule_test:
+      - {alertname: KintsugiDatabaseCertificateExpiring, eval_time: 0m}
+      - alertname: KintsugiDatabaseCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, node: n2}
+            exp_annotations:
+              summary: The database certificate of node n2 expires within 30 days
+              description: Replace the files that sslcert and sslkey name.
+      - {alertname: KintsugiDatabaseCertificateExpiring, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_credentials_expiring{job="kintsugi",instance="a"}'
+        values: 2x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiCredentialsExpiring, eval_time: 0m}
+      - alertname: KintsugiCredentialsExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Tokens or keys expire within a week
+              description: Find them with kintsugi tokens or kintsugi keys.
+      - {alertname: KintsugiCredentialsExpiring, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_cluster_key_copy_confirmed{job="kintsugi",instance="a"}'
+        values: 0x89 1x30
+    alert_rule_test:
+      - {alertname: KintsugiClusterKeyNotCopied, eval_time: 59m}
+      - alertname: KintsugiClusterKeyNotCopied
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: No copy of the cluster key is known
+              description: Copy it to another machine and run kintsugi cluster-key confirm.
+      - {alertname: KintsugiClusterKeyNotCopied, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_channel_failing{job="kintsugi",instance="a",channel="ops"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiChannelFailing, eval_time: 14m}
+      - alertname: KintsugiChannelFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, channel: ops}
+            exp_annotations:
+              summary: Notifications to channel ops are failing
+              description: kintsugi channels shows the error.
+      - {alertname: KintsugiChannelFailing, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_notification_backlog_age_seconds{job="kintsugi",instance="a",notification_target="app"}'
+        values: 900x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiNotificationTargetBehind, eval_time: 0m}
+      - alertname: KintsugiNotificationTargetBehind
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, notification_target: app}
+            exp_annotations:
+              summary: Bucket events are not reaching target app
+              description: kintsugi notifications shows the error.
+      - {alertname: KintsugiNotificationTargetBehind, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_notification_drop_age_seconds{job="kintsugi",instance="a",notification_target="app"}'
+        values: 60x89 7200x30
+    alert_rule_test:
+      - {alertname: KintsugiNotificationEventsDropped, eval_time: 0m}
+      - alertname: KintsugiNotificationEventsDropped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kintsugi, notification_target: app}
+            exp_annotations:
+              summary: Bucket events for target app were dropped
+              description: Fix the receiver, and have it list the buckets to catch up.
+      - {alertname: KintsugiNotificationEventsDropped, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_part_healthy{job="kintsugi",instance="a",part="journal"}'
+        values: 0x89 1x30
+    alert_rule_test:
+      - {alertname: KintsugiComponentDegraded, eval_time: 4m}
+      - alertname: KintsugiComponentDegraded
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, part: journal}
+            exp_annotations:
+              summary: Component journal is degraded
+              description: kintsugi health shows the cause.
+      - {alertname: KintsugiComponentDegraded, eval_time: 100m}

@@ -159,3 +159,243 @@ groups:
         annotations:
           summary: The {{ $labels.collector }} collector fails on {{ $labels.instance }}
           description: kintsugi metrics show reports the error.
+
+      - alert: KintsugiPoolFull
+        expr: max by (job, layout) (kintsugi_pool_used_ratio) > 0.95
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The pool is more than 95% full for layout {{ $labels.layout }}
+          description: Add an origin, or delete objects and run kintsugi gc run.
+
+      - alert: KintsugiPoolFullSoon
+        expr: min by (job, layout) (kintsugi_pool_full_in_seconds) < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The pool will be full for layout {{ $labels.layout }} within a week
+          description: kintsugi plan shows what another disk would give.
+
+      - alert: KintsugiBucketUnderprotected
+        expr: max by (job) (kintsugi_buckets_underprotected) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Buckets have less protection than the pool allows
+          description: kintsugi durability names the buckets and what to do.
+
+      - alert: KintsugiRedundancyReduced
+        expr: max by (job) (kintsugi_objects_degraded) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Objects survive fewer losses than their layout should
+          description: Check kintsugi durability and kintsugi heal list.
+
+      - alert: KintsugiTaskFailed
+        expr: min by (job, task) (kintsugi_task_failure_age_seconds) < 3600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A {{ $labels.task }} task has failed in the last hour
+          description: Find the reason with kintsugi scan list or kintsugi heal list.
+
+      - alert: KintsugiHealingStopped
+        expr: max by (job) (kintsugi_healing_stopped) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Automatic healing is switched off
+          description: Run kintsugi system start, and check kintsugi policy heal.
+
+      - alert: KintsugiVerificationAgeExceeded
+        expr: max by (job) (kintsugi_verification_age_ratio) > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A bucket has exceeded its maximum verification age
+          description: kintsugi status names the bucket.
+
+      - alert: KintsugiVerificationBandwidthTooLow
+        expr: max by (job) (kintsugi_verification_bandwidth_ratio) > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Scans cannot meet the maximum verification ages
+          description: Raise the bandwidth or widen the windows with kintsugi policy scan.
+
+      - alert: KintsugiOriginReadOnly
+        expr: max by (job, origin) (kintsugi_origin_read_only) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Origin {{ $labels.origin }} is read-only
+          description: Read the kernel log, and mount the file system writable.
+
+      - alert: KintsugiOriginInSafeMode
+        expr: max by (job, origin) (kintsugi_origin_safe_mode) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Origin {{ $labels.origin }} is in safe mode
+          description: Replace the disk, or fix it and run a Deep scan and kintsugi origins check.
+
+      - alert: KintsugiOriginStalled
+        expr: max by (job, origin) (kintsugi_origin_stalled) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Writes to origin {{ $labels.origin }} make no progress
+          description: Check the kernel log and the cable or server.
+
+      - alert: KintsugiOriginDegraded
+        expr: max by (job, origin) (kintsugi_origin_degraded) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Origin {{ $labels.origin }} is degraded
+          description: kintsugi origins health shows the cause.
+
+      - alert: KintsugiOriginDisabled
+        expr: max by (job, origin) (kintsugi_origin_disabled) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Origin {{ $labels.origin }} is disabled
+          description: Enable it with kintsugi origins set, or remove it.
+
+      - alert: KintsugiOriginInodesLow
+        expr: min by (job, origin) (kintsugi_origin_free_inodes) < 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Origin {{ $labels.origin }} is running out of inodes
+          description: Delete other files on it, or drain it.
+
+      - alert: KintsugiOriginBudgetExhausted
+        expr: max by (job, origin) (kintsugi_origin_budget_exhausted) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Origin {{ $labels.origin }} has used up its monthly budget
+          description: Raise the budget with kintsugi origins set.
+
+      - alert: KintsugiDeviceFailing
+        expr: max by (job, origin) (kintsugi_origin_device_failing) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of origin {{ $labels.origin }} is failing
+          description: Move its data with kintsugi origins drain.
+
+      - alert: KintsugiCatalogFenced
+        expr: max by (job) (kintsugi_catalog_fenced) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The catalog is fenced and serves no objects
+          description: Run kintsugi catalog for the reason.
+
+      - alert: KintsugiDatabaseRebuilt
+        expr: min by (job) (kintsugi_database_rebuild_age_seconds) < 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A node has replaced its database within the last day
+          description: Check its system disk and memory.
+
+      - alert: KintsugiClusterNodeDown
+        expr: min by (job, node) (kintsugi_node_up) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.node }} has left the cluster
+          description: Check the machine and its network, and run kintsugi nodes.
+
+      - alert: KintsugiDataDirectoryFilling
+        expr: min by (job, node) (kintsugi_node_free_bytes) < 2 * 2 ^ 30
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The data directory of node {{ $labels.node }} has less than 2 GiB left
+          description: Free space on its file system or enlarge it.
+
+      - alert: KintsugiClockSuspect
+        expr: max by (job, node) (kintsugi_node_clock_suspect) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of node {{ $labels.node }} may be wrong
+          description: Compare it with that of the database's host.
+
+      - alert: KintsugiNodeCertificateExpiring
+        expr: min by (job, node) (kintsugi_node_certificate_remaining_seconds) < 30 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The bus certificate of node {{ $labels.node }} expires within 30 days
+          description: Replace it and restart the node.
+
+      - alert: KintsugiHttpsCertificateExpiring
+        expr: min by (job, node) (kintsugi_https_certificate_remaining_seconds) < 30 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The HTTPS certificate of node {{ $labels.node }} expires within 30 days
+          description: Replace it and send the node SIGHUP.
+
+      - alert: KintsugiDatabaseCertificateExpiring
+        expr: min by (job, node) (kintsugi_database_certificate_remaining_seconds) < 30 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The database certificate of node {{ $labels.node }} expires within 30 days
+          description: Replace the files that sslcert and sslkey name.
+
+      - alert: KintsugiCredentialsExpiring
+        expr: max by (job) (kintsugi_credentials_expiring) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Tokens or keys expire within a week
+          description: Find them with kintsugi tokens or kintsugi keys.
+
+      - alert: KintsugiClusterKeyNotCopied
+        expr: min by (job) (kintsugi_cluster_key_copy_confirmed) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No copy of the cluster key is known
+          description: Copy it to another machine and run kintsugi cluster-key confirm.
+
+      - alert: KintsugiChannelFailing
+        expr: max by (job, channel) (kintsugi_channel_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Notifications to channel {{ $labels.channel }} are failing
+          description: kintsugi channels shows the error.
+
+      - alert: KintsugiNotificationTargetBehind
+        expr: max by (job, notification_target) (kintsugi_notification_backlog_age_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Bucket events are not reaching target {{ $labels.notification_target }}
+          description: kintsugi notifications shows the error.
+
+      - alert: KintsugiNotificationEventsDropped
+        expr: min by (job, notification_target) (kintsugi_notification_drop_age_seconds) < 3600
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Bucket events for target {{ $labels.notification_target }} were dropped
+          description: Fix the receiver, and have it list the buckets to catch up.
+
+      - alert: KintsugiComponentDegraded
+        expr: min by (job, part) (kintsugi_part_healthy) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Component {{ $labels.part }} is degraded
+          description: kintsugi health shows the cause.

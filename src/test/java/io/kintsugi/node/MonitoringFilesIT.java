@@ -145,6 +145,15 @@ class MonitoringFilesIT {
   }
 
   @Test
+  void rulesWatchEveryMetricOfTheBuiltInRules() throws Exception {
+    var builtIn = Files.readString(Path.of("src/main/resources/alert-rules.toml"));
+    // KintsugiCatalogUnavailable takes the place of database_up, which is not exported.
+    assertThat(matches("(?m)^metric = \"(?!database_up)(\\w+)", builtIn))
+        .isNotEmpty()
+        .isSubsetOf(matches("kintsugi_(\\w+)", expressions("rules.yml").toString()));
+  }
+
+  @Test
   void dashboardQueriesAreValidPromQl() throws Exception {
     var rules =
         expressions("grafana-dashboard.json").stream()
@@ -165,6 +174,10 @@ class MonitoringFilesIT {
     // An embedded database has no replication; DatabaseReplicationIT covers these.
     expressions.removeIf(
         expression -> expression.matches("kintsugi_database_(commits|standbys).*"));
+    // This node has no forecast, rebuild, certificate, channel or notification target.
+    expressions.removeIf(
+        Pattern.compile("full_in_seconds|rebuild_age|certificate_|channel_|notification_")
+            .asPredicate());
     await()
         .atMost(TIMEOUT)
         .untilAsserted(() -> {
