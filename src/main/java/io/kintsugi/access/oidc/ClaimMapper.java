@@ -7,12 +7,15 @@ import io.kintsugi.contract.access.Principal;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Turns verified claims into a name and the names of local groups.
 final class ClaimMapper {
   private static final int MAX_NAME_CHARS = 255;
+  private static final String EMAIL = "email";
+  private static final String EMAIL_VERIFIED = "email_verified";
 
   private final OidcSettings settings;
 
@@ -23,7 +26,24 @@ final class ClaimMapper {
   /// Returns whether the claims include those that are mapped.
   boolean isComplete(JsonObject claims) {
     return find(claims, settings.nameClaim()) != null
-        && find(claims, settings.groupsClaim()) != null;
+        && find(claims, settings.groupsClaim()) != null
+        && (!isNamedByEmail() || claims.containsKey(EMAIL_VERIFIED));
+  }
+
+  /// Adds the user information to the claims of an identity token, which take precedence.
+  static JsonObject merge(JsonObject claims, JsonObject userInfo) {
+    var merged = userInfo.copy();
+    if (claims.containsKey(EMAIL)
+        && !Objects.equals(claims.getValue(EMAIL), userInfo.getValue(EMAIL))) {
+      // The verification is that of another address.
+      merged.remove(EMAIL_VERIFIED);
+    }
+    return merged.mergeIn(claims);
+  }
+
+  /// Whoever could choose an address would get the folders and objects of its owner.
+  private boolean isNamedByEmail() {
+    return settings.nameClaim().equals(EMAIL);
   }
 
   /// Throws AUTH_ERROR if the claims give no usable name. The groups need not exist.
@@ -42,9 +62,9 @@ final class ClaimMapper {
     if (!(find(claims, claim) instanceof String name) || name.isEmpty()) {
       throw IdentityTokenVerifier.invalid("it lacks the claim " + claim);
     }
-    if (claim.equals("email")
-        && "false".equals(String.valueOf(claims.getValue("email_verified")))) {
-      throw IdentityTokenVerifier.invalid("its email address is not verified");
+    if (isNamedByEmail() && !"true".equals(String.valueOf(claims.getValue(EMAIL_VERIFIED)))) {
+      throw IdentityTokenVerifier.invalid(
+          "its email address is not verified (" + EMAIL_VERIFIED + " is not true)");
     }
     var escaped = SigV4.uriEncode(name, false).replace("%40", "@").replace("%3A", ":");
     if (escaped.length() > MAX_NAME_CHARS) {

@@ -147,7 +147,7 @@ public final class OidcClient {
           if (!claims.getString("sub").equals(info.getValue("sub"))) {
             throw refused("The provider's user information is about somebody else.");
           }
-          return info.mergeIn(claims);
+          return ClaimMapper.merge(claims, info);
         });
   }
 

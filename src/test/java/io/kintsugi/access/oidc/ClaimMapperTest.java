@@ -46,6 +46,16 @@ class ClaimMapperTest {
         .isEqualTo("oidc:a@b");
     assertThatThrownBy(() -> map("email", "groups", Map.of(), claims.formatted(false)))
         .hasMessageContaining("not verified");
+    assertThatThrownBy(() -> map("email", "groups", Map.of(), "{'sub':'1','email':'a@b'}"))
+        .hasMessageContaining("not verified");
+  }
+
+  @Test
+  void userInformationVerifiesOnlyItsOwnAddress() {
+    var info = JsonObject.of("email", "a@b", "email_verified", true);
+    assertThat(ClaimMapper.merge(JsonObject.of("email", "a@b"), info)).isEqualTo(info);
+    assertThat(ClaimMapper.merge(JsonObject.of("email", "c@d"), info))
+        .isEqualTo(JsonObject.of("email", "c@d"));
   }
 
   @Test
