@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -83,6 +84,9 @@ public final class MinioPolicyTranslator {
     if ((source.isArray() || source.isObject()) && source.toString().length() <= MAX_SOURCE_CHARS) {
       var statements = new ArrayList<ObjectNode>();
       elements(source).forEach(each -> translator.statement(each).ifPresent(statements::add));
+      if (statements.stream().anyMatch(MinioPolicyTranslator::lacksBucketPolicyForAcls)) {
+        statements.add(translator.denySharing());
+      }
       document = toDocument(statements);
     }
     if (document == null || !isValid(document)) {
@@ -120,6 +124,43 @@ public final class MinioPolicyTranslator {
       return Optional.empty();
     }
     return isValid(toDocument(List.of(result))) ? Optional.of(result) : untranslatable(allow);
+  }
+
+  /// Returns whether a translated statement can leave its caller with the right to set the ACL of
+  /// an object, but not the policy of its bucket. In MinIO, such a caller cannot share the object.
+  private static boolean lacksBucketPolicyForAcls(ObjectNode statement) {
+    boolean negated = statement.has("NotAction");
+    var names = texts(statement.get(negated ? "NotAction" : "Action"));
+    var named = BucketPolicyParser.parseActions(List.copyOf(names));
+    var actions = negated ? EnumSet.complementOf(named) : named;
+    boolean coversPolicy = actions.contains(S3Action.PUT_BUCKET_POLICY);
+    boolean coversAcls = actions.contains(S3Action.PUT_OBJECT_ACL);
+    var resources = statement.has("Resource") ? texts(statement.get("Resource")) : null;
+    if (statement.get("Effect").asText().equals("Deny")) {
+      Predicate<String> includesObjects =
+          bucket ->
+              bucket.endsWith("*") || texts(statement.get("Resource")).contains(bucket + "/*");
+      return coversPolicy
+          && (resources == null
+              || resources.stream()
+                  .filter(resource -> !resource.contains("/"))
+                  .anyMatch(bucket -> !coversAcls || !includesObjects.test(bucket)));
+    }
+    return (coversAcls || actions.contains(S3Action.PUT_OBJECT_VERSION_ACL))
+        && !(coversPolicy
+            && !statement.has("Condition")
+            && resources != null
+            && resources.stream()
+                .map(resource -> resource.split("/", 2)[0])
+                .allMatch(bucket ->
+                    resources.contains(bucket) && PLAIN_BUCKET.matcher(bucket).matches()));
+  }
+
+  private ObjectNode denySharing() {
+    notes.add("It cannot share objects in MinIO, so an ACL such as public-read is denied.");
+    var statement = denyAll().put("Action", S3Action.PUT_OBJECT_ACL.policyName());
+    statement.putObject("Condition").putObject("StringNotEquals").put("s3:x-amz-acl", "private");
+    return statement;
   }
 
   private Optional<ObjectNode> untranslatable(boolean allow) {

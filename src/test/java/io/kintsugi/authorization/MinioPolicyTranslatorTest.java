@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -65,7 +66,7 @@ class MinioPolicyTranslatorTest {
         "{'Effect':'%s','Action':[%s],'Resource':['@%s']}".formatted(effect, actions, resource);
     var translation = translate(effect.equals("Deny") ? ALLOW_ALL + "," + statement : statement);
     assertThat(allowed(translation)).isEqualTo(expected);
-    assertThat(translation.notes()).isEmpty();
+    assertThat(translation.notes()).allMatch(note -> note.contains("ACL"));
   }
 
   @ParameterizedTest
@@ -120,6 +121,45 @@ class MinioPolicyTranslatorTest {
                 .decide(new AccessRequest(caller, action, "bkt", null, _ -> List.of()), Map.of())
                 .isAllowed())
         .containsExactly(S3Action.PUT_BUCKET_TAGGING);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          Allow | s3:*               | *       | true
+          Allow | s3:*               | bkt/*   | true
+          Allow | s3:*               | bkt/d/* | false
+          Allow | s3:*               | *k      | false
+          Allow | s3:PutObject*      | *       | false
+          Deny  | s3:*               | other/* | true
+          Deny  | s3:*               | bkt/e/* | true
+          Deny  | s3:*               | bkt     | false
+          Deny  | s3:PutBucketPolicy | bkt     | false
+          """)
+  void onlyACallerWhoMaySetTheBucketPolicyCanPublishObjects(
+      String effect, String action, String resource, boolean mayPublish) throws IOException {
+    var statement =
+        "{'Effect':'%s','Action':'%s','Resource':'@%s'}".formatted(effect, action, resource);
+    var translation = translate(effect.equals("Deny") ? ALLOW_ALL + "," + statement : statement);
+    var caller =
+        new Principal("ann", "KEY", List.of(), Map.of(), null)
+            .withAttachedPolicies(List.of(translation.document()));
+    BiPredicate<S3Action, List<String>> allows =
+        (wanted, acl) ->
+            BucketAccessRules.DEFAULT
+                .decide(new AccessRequest(caller, wanted, "bkt", "d/k", _ -> acl), Map.of())
+                .isAllowed();
+
+    for (var setAcl : List.of(S3Action.PUT_OBJECT_ACL, S3Action.PUT_OBJECT_VERSION_ACL)) {
+      assertThat(allows.test(setAcl, List.of("public-read"))).isEqualTo(mayPublish);
+      // Grant headers and XML bodies have no canned ACL.
+      assertThat(allows.test(setAcl, List.of())).isEqualTo(mayPublish);
+      assertThat(allows.test(setAcl, List.of("private"))).isTrue();
+    }
+    assertThat(translation.notes()).hasSize(mayPublish ? 0 : 1);
   }
 
   @Test
