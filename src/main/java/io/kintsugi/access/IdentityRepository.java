@@ -2,6 +2,7 @@ package io.kintsugi.access;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.authorization.BucketPolicyParser;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyList;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
 import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
@@ -32,11 +33,13 @@ final class IdentityRepository {
       """
       WITH account AS (SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1),
            named AS (SELECT unnest(groups) AS name FROM account),
-           active AS (SELECT * FROM identity_group
-                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])
-                         AND NOT disabled),
+           joined AS (SELECT * FROM identity_group
+                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])),
+           active AS (SELECT * FROM joined WHERE NOT disabled),
            attached AS (SELECT unnest(policies) AS name FROM account
-                        UNION SELECT unnest(policies) FROM active)
+                        UNION SELECT unnest(policies) FROM active),
+           suspended AS (SELECT unnest(policies) AS name FROM joined
+                         EXCEPT SELECT name FROM attached)
       SELECT EXISTS (SELECT FROM account) AS found,
              EXISTS (SELECT FROM account WHERE disabled) AS disabled,
              EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
@@ -45,7 +48,10 @@ final class IdentityRepository {
                    UNION SELECT unnest(permissions) FROM active) AS permissions,
              ARRAY(SELECT name FROM attached ORDER BY name) AS names,
              ARRAY(SELECT document FROM attached a LEFT JOIN identity_policy USING (name)
-                    ORDER BY a.name) AS documents
+                    ORDER BY a.name) AS documents,
+             ARRAY(SELECT name FROM suspended ORDER BY name) AS suspended_names,
+             ARRAY(SELECT document FROM suspended s LEFT JOIN identity_policy USING (name)
+                    ORDER BY s.name) AS suspended_documents
       """;
 
   private static final String SELECT_GROUPS =
@@ -87,15 +93,7 @@ final class IdentityRepository {
   }
 
   private static UserRights toRights(Row row) {
-    var names = row.getArrayOfStrings("names");
-    var stored = row.getArrayOfStrings("documents");
-    var documents = new ArrayList<String>();
-    for (int i = 0; i < names.length; i++) {
-      documents.add(
-          stored[i] != null
-              ? stored[i]
-              : BuiltInPolicies.DOCUMENTS.getOrDefault(names[i], BuiltInPolicies.DENY_ALL));
-    }
+    var documents = readDocuments(row, "names", "documents");
     if (row.getBoolean("lacks_group")) {
       documents.add(BuiltInPolicies.DENY_ALL);
     }
@@ -103,7 +101,23 @@ final class IdentityRepository {
         row.getBoolean("found"),
         row.getBoolean("disabled"),
         UserRepository.readPermissions(row).stream().sorted().toList(),
-        documents);
+        documents,
+        readDocuments(row, "suspended_names", "suspended_documents").stream()
+            .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
+            .toList());
+  }
+
+  private static List<String> readDocuments(Row row, String namesColumn, String documentsColumn) {
+    var names = row.getArrayOfStrings(namesColumn);
+    var stored = row.getArrayOfStrings(documentsColumn);
+    var documents = new ArrayList<String>();
+    for (int i = 0; i < names.length; i++) {
+      documents.add(
+          stored[i] != null
+              ? stored[i]
+              : BuiltInPolicies.DOCUMENTS.getOrDefault(names[i], BuiltInPolicies.DENY_ALL));
+    }
+    return documents;
   }
 
   Future<NamedPolicy> putPolicy(PutAccessPolicy request) {

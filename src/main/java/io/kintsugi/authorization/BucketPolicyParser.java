@@ -8,6 +8,7 @@ import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.contract.access.Principal;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -15,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -84,10 +86,21 @@ public final class BucketPolicyParser {
     return compile(null, text);
   }
 
-  private static BucketPolicy compile(@Nullable String bucket, String text) {
-    JsonNode root;
+  /// Returns a valid access policy without its Allow statements, or nothing if it has no others.
+  public static Optional<String> keepDenyStatements(String accessPolicy) {
+    var root = (ObjectNode) readJson(accessPolicy);
+    var all = root.path("Statement");
+    var denials =
+        (all.isArray() ? all.valueStream() : Stream.of(all))
+            .filter(statement -> !statement.path("Effect").asText().equals("Allow"))
+            .toList();
+    root.putArray("Statement").addAll(denials);
+    return denials.isEmpty() ? Optional.empty() : Optional.of(root.toString());
+  }
+
+  private static JsonNode readJson(String text) {
     try {
-      root = JSON.readTree(text);
+      return JSON.readTree(text);
     } catch (JsonProcessingException e) {
       var at = e.getLocation();
       throw new IllegalArgumentException(
@@ -97,6 +110,10 @@ public final class BucketPolicyParser {
                   : " (line %d, column %d)".formatted(at.getLineNr(), at.getColumnNr())),
           e);
     }
+  }
+
+  private static BucketPolicy compile(@Nullable String bucket, String text) {
+    var root = readJson(text);
     requireObject(root, "The policy", "Version", "Id", "Statement");
     var version = root.has("Version") ? root.get("Version").asText() : VERSION_WITHOUT_VARIABLES;
     require(

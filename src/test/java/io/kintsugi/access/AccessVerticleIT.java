@@ -180,6 +180,31 @@ class AccessVerticleIT {
   }
 
   @Test
+  void disabledGroupAllowsNothingButStillDenies() {
+    createUser("app");
+    var key = issue(S3_KEY, "app", null).credential().id();
+    var document =
+        """
+        {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::photos/*"},
+          {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "arn:aws:s3:::*"}]}
+        """;
+    client.request(IdentityContract.PUT_ACCESS_POLICY, new PutAccessPolicy("mixed", document));
+    var mixed = NameChanges.adding(List.of("mixed"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("staff", null, null, mixed, NameChanges.adding(List.of("app"))));
+    assertThat(allows(key, S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+
+    client.request(
+        IdentityContract.CHANGE_GROUP,
+        new ChangeGroup("staff", true, null, NameChanges.NONE, NameChanges.NONE));
+
+    assertThat(allows(key, S3Action.PUT_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows(key, S3Action.PUT_OBJECT, "backups", "k")).isTrue();
+    assertThat(allows(key, S3Action.DELETE_OBJECT, "backups", "k")).isFalse();
+  }
+
+  @Test
   void missingGroupOrPolicyDeniesEverything() throws SQLException {
     createUser("app");
     var key = issue(S3_KEY, "app", null).credential().id();

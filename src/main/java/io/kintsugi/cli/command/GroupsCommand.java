@@ -89,7 +89,7 @@ public final class GroupsCommand extends Subcommand implements Callable<Integer>
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Ignores the policies and permissions of a group.")
+      description = "Suspends what a group allows. Its Deny statements still apply.")
   int disable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));
   }
