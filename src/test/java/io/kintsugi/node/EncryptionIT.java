@@ -45,6 +45,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.BucketVersioningStatus;
+import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
 import software.amazon.awssdk.services.s3.model.CompleteMultipartUploadResponse;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.MetadataDirective;
@@ -184,6 +185,76 @@ class EncryptionIT {
                     b.bucket(BUCKET).key(key).partNumber(2).overrideConfiguration(with(mode.read)))
                 .asByteArray())
         .isEqualTo(Arrays.copyOfRange(body, PART_BYTES, body.length));
+  }
+
+  @Test
+  void checksumsOfAnUploadNeedItsCustomerKey() {
+    var key = "checksummed";
+    var right = Mode.SSE_C.read;
+    var id =
+        s3.createMultipartUpload(b ->
+                b.bucket(BUCKET)
+                    .key(key)
+                    .checksumAlgorithm(ChecksumAlgorithm.SHA256)
+                    .overrideConfiguration(with(right)))
+            .uploadId();
+    var stored =
+        s3.uploadPart(
+            b ->
+                b.bucket(BUCKET)
+                    .key(key)
+                    .uploadId(id)
+                    .partNumber(1)
+                    .checksumAlgorithm(ChecksumAlgorithm.SHA256)
+                    .overrideConfiguration(with(right)),
+            RequestBody.fromBytes(text(SECRET, 100)));
+    var part =
+        CompletedPart.builder()
+            .partNumber(1)
+            .eTag(stored.eTag())
+            .checksumSHA256(stored.checksumSHA256())
+            .build();
+    Consumer<Map<String, String>> list =
+        headers ->
+            s3.listParts(
+                b -> b.bucket(BUCKET).key(key).uploadId(id).overrideConfiguration(with(headers)));
+    Consumer<Map<String, String>> complete =
+        headers ->
+            s3.completeMultipartUpload(b ->
+                b.bucket(BUCKET)
+                    .key(key)
+                    .uploadId(id)
+                    .multipartUpload(u -> u.parts(part))
+                    .overrideConfiguration(with(headers)));
+
+    for (var request : List.of(list, complete)) {
+      assertFails(() -> request.accept(Map.of()), 400, "InvalidRequest");
+      assertFails(() -> request.accept(customerHeaders("x".repeat(32))), 403, "AccessDenied");
+      request.accept(right);
+    }
+    // A client repeats the completion if the response is lost.
+    complete.accept(right);
+  }
+
+  @Test
+  void bucketDefaultReadsBackAsItWasSent() {
+    var bucket = "read-back";
+    store.createBucket(bucket);
+    var plain =
+        ServerSideEncryptionRule.builder()
+            .applyServerSideEncryptionByDefault(d -> d.sseAlgorithm(ServerSideEncryption.AES256))
+            .bucketKeyEnabled(false)
+            .build();
+    var withBucketKey = plain.copy(r -> r.bucketKeyEnabled(true));
+    var unblocked =
+        plain.copy(r -> r.blockedEncryptionTypes(t -> t.encryptionTypeWithStrings("NONE")));
+    for (var rule : List.of(plain, unblocked, withBucketKey)) {
+      s3.putBucketEncryption(
+          b -> b.bucket(bucket).serverSideEncryptionConfiguration(c -> c.rules(rule)));
+      var stored = s3.getBucketEncryption(b -> b.bucket(bucket));
+      assertThat(stored.serverSideEncryptionConfiguration().rules()).containsExactly(rule);
+    }
+    assertMode(put(bucket, "key", Mode.PLAIN, text(SECRET, 10)), Mode.SSE_S3);
   }
 
   @ParameterizedTest

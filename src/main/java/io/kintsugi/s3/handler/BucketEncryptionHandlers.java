@@ -12,12 +12,17 @@ import io.kintsugi.s3.protocol.XmlElement;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 
-/// Handles Get, Put and DeleteBucketEncryption. The stored document is the name of the algorithm.
+/// Handles Get, Put and DeleteBucketEncryption.
+///
+/// The stored document is the name of the algorithm, followed by a word for each option that was
+/// set. The options have no effect, but tools such as Terraform expect to read them back.
 public final class BucketEncryptionHandlers {
   private static final String ROOT = "ServerSideEncryptionConfiguration";
   private static final String DEFAULT = "ApplyServerSideEncryptionByDefault";
   private static final String BUCKET_KEY = "BucketKeyEnabled";
   private static final String BLOCKED = "BlockedEncryptionTypes";
+  private static final String BUCKET_KEY_WORD = " bucket-key";
+  private static final String NONE_BLOCKED_WORD = " none-blocked";
 
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;
@@ -28,25 +33,28 @@ public final class BucketEncryptionHandlers {
   }
 
   public Future<Void> get(S3RequestContext context) {
-    var algorithm = context.documents().requireExists().text(BucketDocumentKind.ENCRYPTION);
-    if (algorithm == null) {
+    var document = context.documents().requireExists().text(BucketDocumentKind.ENCRYPTION);
+    if (document == null) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_ENCRYPTION);
     }
     var xml = XmlWriter.document(ROOT).open("Rule");
-    xml.open(DEFAULT).put("SSEAlgorithm", algorithm).close().put(BUCKET_KEY, false).close();
-    context.exchange().respond(200, xml);
+    xml.open(DEFAULT).put("SSEAlgorithm", EncryptionHeaders.AES256).close();
+    xml.put(BUCKET_KEY, document.contains(BUCKET_KEY_WORD));
+    if (document.contains(NONE_BLOCKED_WORD)) {
+      xml.open(BLOCKED).put("EncryptionType", "NONE").close();
+    }
+    context.exchange().respond(200, xml.close());
     return Future.succeededFuture();
   }
 
   public Future<Void> put(S3RequestContext context, String bucket) {
     return BufferedRequestBody.readXml(env, context, ROOT)
-        .map(BucketEncryptionHandlers::parseAlgorithm)
-        .compose(algorithm -> documents.put(bucket, BucketDocumentKind.ENCRYPTION, algorithm))
+        .map(BucketEncryptionHandlers::toDocument)
+        .compose(text -> documents.put(bucket, BucketDocumentKind.ENCRYPTION, text))
         .onSuccess(_ -> context.exchange().respond(200));
   }
 
-  /// `BucketKeyEnabled` is accepted because, as in S3, it has no effect on SSE-S3.
-  static String parseAlgorithm(XmlElement document) {
+  static String toDocument(XmlElement document) {
     var rule =
         document.allowOnly("Rule").requiredChild("Rule").allowOnly(DEFAULT, BUCKET_KEY, BLOCKED);
     var blocked = rule.child(BLOCKED);
@@ -65,7 +73,9 @@ public final class BucketEncryptionHandlers {
     if (keyId != null && !keyId.isEmpty()) {
       throw EncryptionHeaders.invalid(DEFAULT, "A KMSMasterKeyID is not applicable to AES256.");
     }
-    return algorithm;
+    return algorithm
+        + (Boolean.parseBoolean(rule.childText(BUCKET_KEY)) ? BUCKET_KEY_WORD : "")
+        + (blocked == null || blocked.children().isEmpty() ? "" : NONE_BLOCKED_WORD);
   }
 
   public Future<Void> delete(S3RequestContext context, String bucket) {

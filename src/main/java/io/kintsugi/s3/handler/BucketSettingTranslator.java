@@ -66,7 +66,7 @@ public final class BucketSettingTranslator {
   private static @Nullable String toEncryption(byte[] xml, List<String> omissions) {
     var root = XmlElement.parse(xml, "ServerSideEncryptionConfiguration");
     try {
-      return root.children().isEmpty() ? null : BucketEncryptionHandlers.parseAlgorithm(root);
+      return root.children().isEmpty() ? null : BucketEncryptionHandlers.toDocument(root);
     } catch (S3GatewayException e) {
       omissions.add("It was replaced by SSE-S3: " + e.text());
       return "AES256";

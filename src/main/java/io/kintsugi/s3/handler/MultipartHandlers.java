@@ -95,8 +95,9 @@ public final class MultipartHandlers {
     return readCompletion(context, complete, ReadPreconditions.parseWriteCondition(context.head()))
         .compose(request -> {
           var response =
-              env.bus()
-                  .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
+              verifyCustomerKey(context, complete)
+                  .compose(
+                      _ -> env.bus().request(CatalogMultipartContract.COMPLETE_UPLOAD, request))
                   .map(committed -> {
                     VersionStateHeaders.addExpiration(context, complete.key(), committed.info());
                     PutHandlers.addVersionHeader(context.exchange(), committed.publicId());
@@ -107,6 +108,25 @@ public final class MultipartHandlers {
                   });
           return keepAlive.respond(context.exchange(), response);
         });
+  }
+
+  /// The catalog decides about an upload that is not open, because a completion can be repeated.
+  private Future<Void> verifyCustomerKey(
+      S3RequestContext context, S3Operation.CompleteUpload complete) {
+    var find =
+        new CatalogMultipartContract.FindUpload(
+            complete.bucket(), complete.key(), complete.uploadId());
+    return env.bus()
+        .request(CatalogMultipartContract.FIND_UPLOAD, find)
+        .compose(
+            upload -> {
+              RequestEncryption.verifyUploadKey(context, complete.bucket(), upload);
+              return Future.succeededFuture();
+            },
+            cause ->
+                S3GatewayException.from(cause).code() == S3ErrorCode.NO_SUCH_UPLOAD
+                    ? Future.succeededFuture()
+                    : Future.failedFuture(cause));
   }
 
   /// Reads the part list and the expected size and checksum of the object.
@@ -193,6 +213,10 @@ public final class MultipartHandlers {
             CatalogMultipartContract.LIST_PARTS,
             new CatalogMultipartContract.ListParts(
                 bucket, key, list.uploadId(), list.afterNumber(), list.max()))
+        .map(parts -> {
+          RequestEncryption.verifyUploadKey(context, bucket, parts.upload());
+          return parts;
+        })
         .onSuccess(parts ->
             context
                 .exchange()

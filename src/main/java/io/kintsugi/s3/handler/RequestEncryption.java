@@ -7,6 +7,8 @@ import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.EncryptionMode;
 import io.kintsugi.contract.model.EncryptionRequest;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -91,6 +93,16 @@ public final class RequestEncryption {
         object.key(),
         object.info().headers());
     return object;
+  }
+
+  /// Checks the customer key of a request that lists or completes an upload. As in S3, the key is
+  /// required only if the upload has checksums, which reveal something about the plaintext.
+  static void verifyUploadKey(S3RequestContext context, String bucket, Upload upload) {
+    var customerKey = EncryptionHeaders.customerKey(context.head());
+    var headers = upload.info().headers();
+    if (customerKey != null || ChecksumScheme.fromHeaders(headers) != null) {
+      DataKey.verifyCustomerKey(customerKey, bucket, upload.key(), headers);
+    }
   }
 
   public static void addResponseHeaders(S3RequestContext context, ObjectInfo info) {

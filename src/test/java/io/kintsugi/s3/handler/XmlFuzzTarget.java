@@ -95,7 +95,7 @@ public final class XmlFuzzTarget implements FuzzTarget {
               "<Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>"),
           Document.ofElement(
               "ServerSideEncryptionConfiguration",
-              BucketEncryptionHandlers::parseAlgorithm,
+              BucketEncryptionHandlers::toDocument,
               """
               <Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>
               </ApplyServerSideEncryptionByDefault><BucketKeyEnabled>true</BucketKeyEnabled></Rule>
