@@ -24,7 +24,8 @@ import java.util.Random;
 final class PowerCutDisks implements AutoCloseable {
   static final int ORIGINS = 8;
 
-  private static final long IMAGE_BYTES = 2L << 30;
+  /// Sparse, and large enough not to raise `DataDirectoryFilling`.
+  private static final long IMAGE_BYTES = 4L << 30;
 
   enum FileSystem {
     /// Without the flush that ext4 adds to a rename or truncation, and without periodic commits.
