@@ -80,7 +80,7 @@ class FirstStartPowerLossScenario {
       await("a healthy node")
           .atMost(TIMEOUT)
           .untilAsserted(() -> {
-            var health = rest.get("/status/health");
+            var health = rest.get("/health");
             assertThat(health.path("status").asText()).as("%s", health).isEqualTo("healthy");
           });
       assertThat(rest.get("/api/v1/origins").findValuesAsText("id")).hasSize(PowerCutDisks.ORIGINS);
