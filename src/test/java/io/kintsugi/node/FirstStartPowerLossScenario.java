@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.config.TestCertificates;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.node.PowerCutDisks.FileSystem;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.nio.file.Files;
@@ -80,8 +81,8 @@ class FirstStartPowerLossScenario {
       await("a healthy node")
           .atMost(TIMEOUT)
           .untilAsserted(() -> {
-            var health = rest.get("/health");
-            assertThat(health.path("status").asText()).as("%s", health).isEqualTo("healthy");
+            var health = new JsonObject(rest.text("/api/v1/health"));
+            assertThat(health.getString("status")).as("%s", health).isEqualTo("healthy");
           });
       assertThat(rest.get("/api/v1/origins").findValuesAsText("id")).hasSize(PowerCutDisks.ORIGINS);
     }

@@ -12,6 +12,7 @@ import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -26,18 +27,11 @@ import java.util.Set;
 ///   session's low-water mark
 /// - quarantined, marked for deletion and unreferenced
 final class OriginFileAudit {
-  private static final String SHARDS =
-      "SELECT origin_id || ' ' || replace(write_id::text, '-', '') || '.'"
-          + " || lpad(shard_index::text, 2, '0') || '.' || replace(attempt_id::text, '-', '')"
-          + " FROM location WHERE container IS NULL"
-          + " UNION ALL SELECT origin_id || ' ' || replace(write_id::text, '-', '') || '.'"
-          + " || lpad(shard_index::text, 2, '0') || '.' || replace(attempt_id::text, '-', '')"
-          + " FROM garbage_shard WHERE container IS NULL";
-
-  private static final String PACKS =
-      "SELECT origin_id || ' ' || container FROM location WHERE container IS NOT NULL"
-          + " UNION SELECT origin_id || ' ' || container FROM garbage_shard"
-          + " WHERE container IS NOT NULL";
+  /// Selects the origin and name of each file that the rows of a table refer to.
+  private static final String FILES_OF_TABLE =
+      "SELECT DISTINCT origin_id || ' ' || coalesce(container, replace(write_id::text, '-', '')"
+          + " || '.' || lpad(shard_index::text, 2, '0') || '.'"
+          + " || replace(attempt_id::text, '-', '')) FROM ";
 
   private static final String MARKED_FOR_DELETION =
       "SELECT origin_id || ' ' || name FROM orphan_candidate WHERE state <> 'seen'";
@@ -45,8 +39,8 @@ final class OriginFileAudit {
   private static final String QUARANTINE = "quarantine";
 
   private final Path origins;
-  private final Set<String> shards;
-  private final Set<String> packs;
+  private final Set<String> live;
+  private final Set<String> referenced = new HashSet<>();
   private final Set<String> markedForDeletion;
   private final Set<String> endedSessions;
   private final Map<String, Long> lowWaters = new HashMap<>();
@@ -58,8 +52,9 @@ final class OriginFileAudit {
     this.rebuilt = rebuilt;
     origins = data.resolve("origins");
     var rows = new NodeDatabase(data);
-    shards = Set.copyOf(rows.query(SHARDS));
-    packs = Set.copyOf(rows.query(PACKS));
+    live = Set.copyOf(rows.query(FILES_OF_TABLE + "location"));
+    referenced.addAll(live);
+    referenced.addAll(rows.query(FILES_OF_TABLE + "garbage_shard"));
     markedForDeletion = Set.copyOf(rows.query(MARKED_FOR_DELETION));
     endedSessions =
         Set.copyOf(
@@ -114,26 +109,29 @@ final class OriginFileAudit {
     }
     var shard = StoragePaths.parse(name);
     if (shard.isPresent()) {
-      return shards.contains(origin + " " + file.getFileName())
+      return referenced.contains(origin + " " + file.getFileName())
           || isOrphan(shard.get().attemptId());
     }
     var pack = PackName.parse(name);
     if (pack.isPresent()) {
-      return packs.contains(origin + " " + name)
+      return referenced.contains(origin + " " + name)
           || isOrphan(new WriteId(pack.get().session(), pack.get().number()));
     }
     return name.startsWith(JournalFileName.DIRECTORY + "/")
         && JournalFileName.parse(file.getFileName().toString()).isPresent();
   }
 
-  /// A rebuilt catalog only learns of quarantined files in the next GC pass.
+  /// A rebuilt catalog only learns of quarantined files in the next GC pass. It may also have
+  /// garbage rows for them again, because deletions are not journaled; GC then restores the files
+  /// and deletes them once more.
   private boolean isMarkedForDeletion(String origin, String fileName) {
     var shard = StoragePaths.parseFileName(fileName).map(StoragePaths.ShardName::path);
     var path = shard.isPresent() ? shard : PackName.parseFileName(fileName).map(PackName::path);
+    var references = rebuilt ? live : referenced;
     return path.isPresent()
         && (rebuilt || markedForDeletion.contains(origin + " " + path.get()))
-        && !shards.contains(origin + " " + fileName)
-        && !packs.contains(origin + " " + path.get());
+        && !references.contains(origin + " " + fileName)
+        && !references.contains(origin + " " + path.get());
   }
 
   private boolean isOrphan(WriteId writer) {
