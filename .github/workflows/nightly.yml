@@ -29,8 +29,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - name: Install the test tools
-        # This part has no test class, so the command only installs and builds.
-        run: bin/verify --all --part 9999/9999
+        run: |
+          bin/verify --all --part 9999/9999 # This part has no test class: it only installs and builds.
+          apt-get -q install -y --no-install-recommends xfsprogs
       - uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: minio

@@ -29,6 +29,8 @@ jobs:
       - name: Compare the version with the tag
         if: github.ref_type == 'tag'
         run: ls "target/release/kintsugi_${GITHUB_REF_NAME#v}_amd64.deb"
+      - run: bin/verify --part 9999/9999 # This part has no test class: it only installs and builds.
+      - run: src/test/release/runtime
       - uses: actions/upload-artifact@v7
         with:
           name: release
@@ -52,6 +54,7 @@ jobs:
           sudo apt-get -q install -y buildah debian-archive-keyring debootstrap systemd-container
       - run: sudo src/test/release/package
       - run: sudo src/test/release/image
+      - run: sudo src/test/release/cluster
 
   publish:
     if: github.ref_type == 'tag'
