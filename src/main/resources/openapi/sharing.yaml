@@ -27,8 +27,8 @@ paths:
       operationId: shareTreeFile
       summary: Create a link with which anybody can download a file
       description: >-
-        The link ends when it expires, when the token or password of its creator ends, or when the
-        creator may no longer read the file.
+        The link ends when it expires, when the token or password of its creator ends, when the
+        creator may no longer read the file, or when the file is deleted or changed.
       tags: [trees]
       x-permission: data:read
       parameters:

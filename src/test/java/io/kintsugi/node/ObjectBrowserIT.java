@@ -183,6 +183,19 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  void shareLinkOfATreeNeverGivesALaterFileOfTheSameName() {
+    put(TREE, "report", "public");
+    var link = admin("POST", TREE + "/share?key=report", ONE_DAY).getString("path");
+    assertThat(rest.get(link).response().body()).isEqualTo("public");
+
+    admin("DELETE", TREE + "/content?key=report", null);
+    put(TREE, "report", "secret");
+
+    assertThat(rest.get(link).status()).isEqualTo(403);
+    assertThat(rest.call("HEAD", link, null).status()).isEqualTo(403);
+  }
+
+  @Test
   void shareLinkEndsWithTheCredentialOrTheRightOfItsCreator() {
     put(PLAIN, "lent", "content");
     put(TREE, "lent", "in a tree");

@@ -25,11 +25,13 @@ public final class ShareLinkContract {
   /// @param versionId null for the current version
   /// @param contentId the internal id of the version that was shared, which an overwrite or a new
   ///   bucket of the same name does not have; null for a file of a tree
+  /// @param fileEtag the ETag of the file of a tree that was shared; null for an object
   public record SharedObject(
       String bucket,
       String key,
       @Nullable String versionId,
       @Nullable String contentId,
+      @Nullable String fileEtag,
       Instant expires) {}
 
   /// The creator is a token, a session, or neither for a loopback caller in development mode.

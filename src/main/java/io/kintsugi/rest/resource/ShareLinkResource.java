@@ -69,19 +69,20 @@ public final class ShareLinkResource {
           return issue(
               request,
               new SharedObject(
-                  head.bucket(), head.key(), object.versionId(), head.versionId(), expires));
+                  head.bucket(), head.key(), object.versionId(), head.versionId(), null, expires));
         });
   }
 
   private Future<RestResponse> shareTreeFile(RestRequest request) {
-    var file =
-        new SharedObject(
-            request.bucket(), ContentRequests.requireKey(request), null, null, readExpiry(request));
+    var tree = request.bucket();
+    var key = ContentRequests.requireKey(request);
+    var expires = readExpiry(request);
     return env.bus()
-        .request(TreeContract.FIND_ENTRY, new TreeContract.FindEntry(file.bucket(), file.key()))
+        .request(TreeContract.FIND_ENTRY, new TreeContract.FindEntry(tree, key))
         .compose(found -> {
           request.requireLinkTarget(found.entry(), found.asOf() != null);
-          return issue(request, file);
+          return issue(
+              request, new SharedObject(tree, key, null, null, found.entry().etag(), expires));
         });
   }
 
@@ -134,8 +135,12 @@ public final class ShareLinkResource {
           var read = access.toRequest(S3Action.GET_OBJECT, object.key(), object.versionId());
           access.require(read);
           request.onAuthorized();
-          request.setLinkTargetCheck(
-              (entry, cached) -> access.requireLinkTarget(read, entry, cached));
+          request.setLinkTargetCheck((entry, cached) -> {
+            access.requireLinkTarget(read, entry, cached);
+            if (!entry.etag().equals(object.fileEtag())) {
+              throw KintsugiException.of(FailureCode.NOT_FOUND, "The file has been replaced");
+            }
+          });
           return isTree
               ? trees.download(request, object.bucket(), object.key())
               : objects.download(

@@ -9,7 +9,7 @@ const MAX_MINUTES = 7 * MINUTES.days;
 const LOCAL_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
 
 function EndingEarly({ bucket, version }) {
-  const byContent = bucket.isTree ? 'delete or rename the file' : version ? 'delete this version' : 'delete or replace the object';
+  const byContent = bucket.isTree ? 'delete or change the file' : version ? 'delete this version' : 'delete or replace the object';
   return html`
     <p class="full detail">
       To end the link early, ${byContent}. All of your links end when the password or token that you signed in with is changed or
@@ -46,7 +46,6 @@ function ShareDialog({ bucket, objectKey: key, version }) {
     <${FormDialog} title="Share with a link" submitLabel="Create link" onSubmit=${create}>
       <p class="full">
         Anybody who has the link can download ${version && 'this version of '}<strong>${visibleName(key)}</strong> without signing in.
-        ${bucket.isTree && ' If the file changes, they get the new content.'}
       </p>
       <${Field} half name="amount" label="Expires after" type="number" min="1" value="1" required help="7 days at most." />
       <${Field} half name="unit" label="Unit" options=${Object.keys(MINUTES)} value="days" />
