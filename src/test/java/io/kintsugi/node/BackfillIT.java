@@ -111,6 +111,29 @@ class BackfillIT {
   }
 
   @Test
+  @DisplayName("Shards of an out origin are rebuilt even if it can still read them")
+  void backfillsUnhealthyOriginThatStillReads() throws Exception {
+    var rest = node.rest();
+    var health = "/api/v1/origins/disk-3/health";
+    try (var store = new NodeS3Client(node.s3Url())) {
+      put(store, BUCKET);
+      rest.awaitFullRedundancy();
+      assertThat(outages.count(SHARDS_ON_DISK_3)).isPositive();
+
+      rest.post(health, "{\"state\":\"unhealthy\",\"for\":\"1h\"}");
+      outages.awaitState("disk-3", "out");
+      outages.awaitZero(SHARDS_WITHOUT_OTHER_COPY.formatted(4, "disk-3"));
+      outages.awaitZero(SHARDS_WITHOUT_OTHER_COPY.formatted(1, "disk-3"));
+
+      rest.post(health, "{\"state\":\"measured\"}");
+      outages.awaitState("disk-3", "here");
+      outages.awaitZero("SELECT count(*) FROM heal_task WHERE state = 'open'");
+      assertAllReadable(store, BUCKET);
+      assertThat(rest.deepScanIssues()).isEmpty();
+    }
+  }
+
+  @Test
   @DisplayName("An origin marked lost is rebuilt immediately, or NO_SPARE_DOMAIN is reported")
   void reportsMissingSpareDomain() throws Exception {
     var rest = node.rest();

@@ -335,6 +335,11 @@ public final class SegmentRepair {
     if (restripe.isDue()) {
       return restripe.next();
     }
+    // Such a shard does not count as redundancy, although it has just been verified.
+    var stranded = shards.strandedIndexes();
+    if (!stranded.isEmpty()) {
+      return Future.succeededFuture(new RepairStep.Copy(stranded, null));
+    }
     return Future.succeededFuture(
         claim.isMove()
             ? mover.nextMove(excludedShards, repaired.isEmpty())

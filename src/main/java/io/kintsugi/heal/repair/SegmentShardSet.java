@@ -313,10 +313,28 @@ final class SegmentShardSet {
         && outages.isStable(shard.location().originId());
   }
 
-  /// Distinguishes a shard that is ABSENT because of an outage from one on a bad sector.
+  /// Distinguishes a shard that is rebuilt because of an outage from one on a bad sector.
   boolean isOnOutOrigin(int index) {
     var shard = get(index);
-    return shard.isAbsent() && !outages.isStable(shard.location().originId());
+    return isStranded(shard)
+        || (shard.isAbsent() && !outages.isStable(shard.location().originId()));
+  }
+
+  /// Returns the shards that are due for a backfill, but which their origin can still read.
+  List<Integer> strandedIndexes() {
+    return observations.values().stream()
+        .filter(this::isStranded)
+        .map(ShardObservation::index)
+        .toList();
+  }
+
+  private boolean isStranded(ShardObservation shard) {
+    var origin = origins.get(shard.location().originId());
+    return shard.isHealthy()
+        && outAttemptIds.contains(shard.location().attemptId())
+        && origin != null
+        && !origin.online()
+        && outages.isOut(origin.id(), segment.layout());
   }
 
   /// Verifies one copy. A failed request yields UNREACHABLE.
