@@ -1,5 +1,6 @@
 package io.kintsugi.importer;
 
+import io.kintsugi.common.TaskLimiter;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.ImportContract.ImportStep;

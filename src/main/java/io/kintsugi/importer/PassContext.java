@@ -1,6 +1,7 @@
 package io.kintsugi.importer;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.TaskLimiter;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.ImportContract.ImportStep;
 import io.kintsugi.contract.ImportContract.PassReport;

@@ -2,6 +2,7 @@ package io.kintsugi.importer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.TaskLimiter;
 import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.ImportContract.ImportIssueCode;

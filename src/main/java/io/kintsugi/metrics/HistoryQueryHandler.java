@@ -2,6 +2,7 @@ package io.kintsugi.metrics;
 
 import static io.kintsugi.metrics.HistoryRecorder.INSTANCE_TAG;
 
+import io.kintsugi.common.TaskLimiter;
 import io.kintsugi.contract.MetricHistoryContract;
 import io.kintsugi.contract.MetricHistoryContract.HistoryQuery;
 import io.kintsugi.contract.MetricHistoryContract.HistoryResult;
@@ -43,6 +44,9 @@ final class HistoryQueryHandler {
   /// The precision with which stored samples are placed in steps shorter than their interval.
   private static final long FINE_WINDOW_MILLIS = 1_000;
 
+  /// A page of charts needs more queries at once than a worker admits from all nodes together.
+  private static final int MAX_CONCURRENT_QUERIES = 8;
+
   /// The stored samples of one grouping.
   ///
   /// @param complete false if analytics did not answer, or may lack samples
@@ -51,6 +55,7 @@ final class HistoryQueryHandler {
   private final RuntimeEnvironment env;
   private final SeriesStore store;
   private final long intervalMillis;
+  private final TaskLimiter queries = new TaskLimiter(MAX_CONCURRENT_QUERIES);
 
   /// Creates a reader of `store`, and of the history that the nodes record every `interval`.
   HistoryQueryHandler(RuntimeEnvironment env, SeriesStore store, Duration interval) {
@@ -170,18 +175,23 @@ final class HistoryQueryHandler {
             tags);
     var groupBy = Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
     long window = isFine(steps) ? FINE_WINDOW_MILLIS : steps.stepMillis();
-    Future<AggregateResult> response =
-        env.bus()
-            .request(
-                AnalyticsContract.AGGREGATE,
-                new AggregateQuery(filter, groupBy, window, window, false),
-                TIMEOUT_MILLIS);
-    return response
+    return aggregate(new AggregateQuery(filter, groupBy, window, window, false))
         .map(result -> new Stored(grouping, result.aggregates().groups(), !result.partial()))
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.VALIDATION_ERROR)
                 ? Future.failedFuture(cause)
                 : Future.succeededFuture(new Stored(grouping, List.of(), false)));
+  }
+
+  /// The timeout includes the wait for a turn.
+  private Future<AggregateResult> aggregate(AggregateQuery query) {
+    long startNanos = env.nanos();
+    return queries.run(() -> {
+      long leftMillis = TIMEOUT_MILLIS - Duration.ofNanos(env.nanos() - startNanos).toMillis();
+      return leftMillis > 0
+          ? env.bus().request(AnalyticsContract.AGGREGATE, query, leftMillis)
+          : Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "Analytics is busy"));
+    });
   }
 
   private HistoryResult combine(

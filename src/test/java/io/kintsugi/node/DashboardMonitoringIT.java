@@ -12,6 +12,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -89,6 +93,20 @@ class DashboardMonitoringIT extends DashboardFixture {
     new Actions(browser.driver()).clickAndHold(plot).moveByOffset(60, 0).release().perform();
     browser.awaitText(".custom-range", " to ");
     assertThat(browser.driver().getCurrentUrl()).contains("operation=GetObject", "from=", "to=");
+  }
+
+  /// Over HTTP/2, a browser requests all charts at once.
+  @Test
+  void historyIsCompleteForManyChartsAtOnce() {
+    var path = API + "/history?metrics=s3_received_bytes_total,s3_sent_bytes_total&statistic=rate";
+    Supplier<Boolean> isComplete = () -> admin("GET", path, null).getBoolean("complete");
+    await().atMost(TIMEOUT).until(isComplete::get);
+
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var charts =
+          Stream.generate(() -> CompletableFuture.supplyAsync(isComplete, threads)).limit(24);
+      assertThat(charts.toList().stream().map(CompletableFuture::join)).containsOnly(true);
+    }
   }
 
   @Test

@@ -1,4 +1,4 @@
-package io.kintsugi.importer;
+package io.kintsugi.common;
 
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -9,17 +9,17 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /// Limits how many tasks run at a time; the others wait in order. Confined to one event loop.
-final class TaskLimiter {
+public final class TaskLimiter {
   private final ArrayDeque<Promise<Void>> waiting = new ArrayDeque<>();
   private int free;
 
-  TaskLimiter(int limit) {
+  public TaskLimiter(int limit) {
     free = limit;
   }
 
   /// Runs the action on up to `limit` items at a time. After a failure it starts no further ones,
   /// and fails when those that are running have ended.
-  static <T> Future<Void> forEach(
+  public static <T> Future<Void> forEach(
       List<T> items, int limit, SequentialFutures.AsyncAction<T> action) {
     var remaining = new ArrayDeque<>(items);
     var workers = new ArrayList<Future<Void>>();
@@ -39,7 +39,7 @@ final class TaskLimiter {
                 : Future.failedFuture(failures.getFirst()));
   }
 
-  <T> Future<T> run(Supplier<Future<T>> task) {
+  public <T> Future<T> run(Supplier<Future<T>> task) {
     Promise<Void> turn = Promise.promise();
     if (free > 0) {
       free--;
