@@ -41,7 +41,6 @@ class DashboardOverviewIT extends DashboardFixture {
       const error = new Error('No answer');
       CHANGE;
       const verdict = module.assessSafety(i);
-      return [verdict.tone, verdict.headline, module.assessHealing(module.withoutOutdated(i)).value ?? 'unknown'].join('|');
       """;
 
   @BeforeAll
@@ -106,8 +105,27 @@ class DashboardOverviewIT extends DashboardFixture {
           tree.verified_at = null | info | No damage is known, but the tree t has not been verified yet. | Empty
           """)
   void verdictFollowsFromAllItsInputs(String change, String tone, String headline, String queue) {
-    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change), ""))
+    var result =
+        "return [verdict.tone, verdict.headline, module.assessHealing(module.withoutOutdated(i)).value ?? 'unknown'].join('|')";
+    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change) + result, ""))
         .isEqualTo(String.join("|", tone, headline, queue));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          lose(3); tree.verified_at = null | 9 objects cannot be read. Too many of their shards are damaged. The tree t has not been verified yet.
+          lose(1); tree.unreachable_origins = ['a', 'b'] | The tree t cannot be reached. 9 objects have reduced redundancy.
+          lose(2); tree.unreachable_origins = ['a', 'b'] | The tree t cannot be reached. One more failure would lose objects.
+          bucket.survives_node_losses = 0; tree.corrupt = 1 | The tree t has 1 corrupt copy. Every object survives the loss of 2 more origins, but not that of a node.
+          """)
+  void damageIsNotFollowedByAReassurance(String change, String text) {
+    var result = "return verdict.headline + ' ' + verdict.detail";
+    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change) + result, ""))
+        .isEqualTo(text);
   }
 
   @Test

@@ -58,12 +58,13 @@ export function countObjects(bucket) {
 }
 
 /**
- * The state of the data. If a concern takes over the headline, the `flaw`, if set, replaces the detail.
+ * The state of the data. If a concern takes over the headline, the `flaw`, if set, replaces the detail. A headline that speaks for
+ * all data has an `aside`, which says the same about just the buckets or just the trees.
  *
  * @param lead if no damage is known, the start of a headline that a concern may complete
  */
 const state = (tone, headline, detail, lead) => ({ tone, headline, detail, lead });
-const intact = (tone, headline, detail) => state(tone, headline, detail, 'Your data is intact');
+const intact = (tone, headline, detail) => ({ ...state(tone, headline, detail, 'Your data is intact'), aside: detail });
 
 function describeTolerance(buckets, survives) {
   const nodeLosses = buckets.map((bucket) => bucket.survives_node_losses).filter((losses) => losses != null);
@@ -90,10 +91,11 @@ function assessBuckets(report) {
   }
   if (survives < 1) {
     const detail = total('reduced') ? reduced : 'A bucket has no parity shards.';
-    return state('danger', 'Your data is readable, but one more failure would lose some of it.', detail);
+    const aside = 'One more failure would lose objects.';
+    return { ...state('danger', 'Your data is readable, but one more failure would lose some of it.', detail), aside };
   }
   const { nodes, tolerance } = describeTolerance(buckets, survives);
-  if (total('reduced')) return state('warning', `Your data is readable, but ${reduced}`, tolerance);
+  if (total('reduced')) return { ...state('warning', `Your data is readable, but ${reduced}`, tolerance), aside: reduced };
   if (nodes < 1) return intact('warning', 'Your data is intact, but depends on every node.', tolerance);
   if (total('uploading')) return intact('info', 'Your data is intact, but not fully protected yet.', `${uploading} ${tolerance}`);
   return intact('success', 'Your data is safe.', `No damage is known. ${tolerance}`);
@@ -133,7 +135,8 @@ function assessTrees({ trees }) {
   const detail = flawed.length ? `See also ${names(flawed)} under Trees.` : '';
   const problem = `the tree ${worst.name} ${worst.text}.`;
   if (worst.tone !== 'info') return state(worst.tone, capitalize(problem), detail);
-  return { ...state('info', `No damage is known, but ${problem}`, detail, 'No damage is known'), flaw: capitalize(problem) };
+  const flaw = capitalize(problem);
+  return { ...state('info', `No damage is known, but ${problem}`, detail, 'No damage is known'), flaw, aside: flaw };
 }
 
 /** Judges everything that is stored. The worst part gives the headline, and the others follow it. */
@@ -144,13 +147,14 @@ function assessData({ durability, trees, health }) {
     if (resource.error) return state('secondary', 'The state of your data is unknown.', resource.error.message);
     return resource.data ? assess(resource.data) : state('secondary', 'Checking your data…', '');
   });
-  const [worst, other] = worstFirst(parts);
+  // Of two equally bad parts, one whose headline reassures must not come first.
+  const [worst, other] = worstFirst(parts.filter(Boolean).toSorted((a, b) => !!a.aside - !!b.aside));
   if (!worst) return state('info', 'No objects are stored yet.', 'Create a bucket and upload a file, or connect an S3 client.', 'No objects are stored yet');
   if (!other || (other.headline === worst.headline && other.tone !== 'success')) return worst;
   if (worst.tone === 'success') return { ...worst, detail: `${worst.detail} ${other.detail}` };
   // Good news about one part would read as if it applied to the other.
   if (other.tone === 'success') return worst;
-  return { ...worst, detail: `${worst.detail} ${other.headline}`.trim(), lead: other.lead && worst.lead };
+  return { ...worst, detail: `${worst.detail} ${other.aside ?? other.headline}`.trim(), lead: other.lead && worst.lead };
 }
 
 /**
