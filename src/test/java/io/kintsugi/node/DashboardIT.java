@@ -209,6 +209,8 @@ class DashboardIT extends DashboardFixture {
     browser.click("Add rule");
     browser.type("input[name=id]", "temporary");
     browser.type("input[name=prefix]", "tmp/");
+    browser.type("input[name=expire_after]", "6m", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "6 minutes");
     browser.type("input[name=expire_after]", "2d", Keys.ENTER);
     browser.awaitText("#preview", "Objects: 1 (3 B)\nlogs/tmp/a");
     assertThat(admin("GET", policy, null).getJsonArray("rules")).isEmpty();

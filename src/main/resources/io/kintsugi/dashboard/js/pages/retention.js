@@ -72,8 +72,12 @@ function ChangeDialog({ title, scope, toChange, children }) {
     <//>`;
 }
 
-/** A bare number means days. */
-const parseAge = (text) => text?.trim().replace(/^\d+$/, '$&d');
+/** A bare number means days. Minutes are refused, because whoever types them here most likely means months. */
+function parseAge(text) {
+  const age = text.trim().replace(/^\d+$/, '$&d');
+  if (/^\d+m$/i.test(age)) throw new Error(`${age} would mean ${format.plural(parseInt(age), 'minute')}. Write days or hours, such as 180d.`);
+  return age;
+}
 
 function RuleDialog({ scope, original }) {
   const rule = original ?? { enabled: true };
@@ -84,7 +88,7 @@ function RuleDialog({ scope, original }) {
     id: textIfEdited(values.id, rule.id),
     enabled: values.enabled,
     prefix: textIfEdited(values.prefix, rule.prefix),
-    ...Object.fromEntries(AGES.map(([name]) => [name, parseAge(values[name])])),
+    ...Object.fromEntries(AGES.map(([name]) => [name, parseIfEdited(values[name], rule[name], rule[name], parseAge)])),
     expire_at: parseIfEdited(values.expire_at, date, rule.expire_at, (day) => `${day}T00:00:00Z`),
     keep_noncurrent: values.keep_noncurrent,
     remove_delete_markers: values.remove_delete_markers,
@@ -98,6 +102,7 @@ function RuleDialog({ scope, original }) {
   return html`
     <${ChangeDialog} title=${original ? `Rule ${rule.id}` : 'Add a rule'} scope=${scope}
       toChange=${(values, { rules }) => ({ rules: replaceEntry(rules, original, toRule(values)) })}>
+      ${scope === GLOBAL && html`<p class="full">This rule applies to <strong>every bucket</strong> that has no rules of its own, including future ones.</p>`}
       <${Field} half name="id" label="Name" required value=${rule.id} />
       <${Field} half name="prefix" label="Keys that start with" value=${rule.prefix} placeholder="Every key" />
       ${age('expire_after', 'Delete objects after')}
