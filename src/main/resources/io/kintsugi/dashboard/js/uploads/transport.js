@@ -91,7 +91,7 @@ function backOff(attempt, error) {
  * Runs a step until it succeeds, fails for good or is cancelled. Waits for a new sign-in if the
  * session has expired.
  *
- * @param onWait called with the reason before each wait, and without one after the step has succeeded
+ * @param onWait called with the reason before each wait, and without one after a sign-in or when the step has succeeded
  */
 export async function retrying(step, { signal, onWait } = {}) {
   for (let attempt = 1; ; ) {
@@ -107,6 +107,7 @@ export async function retrying(step, { signal, onWait } = {}) {
         onWait?.('Waiting for you to sign in again.');
         // The response may be older than the latest sign-in.
         if (session.get() === user) await untilAborted(signInAgain(), signal);
+        onWait?.();
       } else if (isTransient(error) && attempt < MAX_ATTEMPTS) {
         onWait?.(`Trying again. ${error.message}`);
         await untilAborted(backOff(attempt++, error), signal);
