@@ -490,6 +490,8 @@ class FullStopUpgradeScenario {
     assertUnchanged("restore", List.of(node), before);
     assertThat(node.rest().deepScanIssues()).isEmpty();
 
+    // Origins get restriped shards only once they have been back for this long.
+    cli(node, "policy heal --set rebuild_after=20s");
     cli(node, "policy heal --set auto_heal_enabled=true --set rewrite_untagged=true");
     try (var store = new NodeS3Client(node.s3Url())) {
       var rewritten = new StoreInventory(Set.of());

@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import java.util.regex.Pattern;
 import static io.kintsugi.node.ResourceSeries.Level.MEDIAN;
 import static io.kintsugi.node.ResourceSeries.Level.PEAK;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -41,6 +42,8 @@ class SoakScenario {
   @TempDir private Path data;
   private double peakMib;
 
+  private record AddressRange(long start, long end) {}
+
   private record Gauge(ResourceSeries series, int everyNthSample, Callable<Number> reader) {
     Gauge(String name, ResourceSeries.Level level, int tolerancePercent, Callable<Number> reader) {
       this(new ResourceSeries(name, level, tolerancePercent), 1, reader);
@@ -55,7 +58,8 @@ class SoakScenario {
       var rest = node.rest();
       createBuckets(store, rest);
       var expected = new ExpectedObjects(SoakClient.PLAIN);
-      var gauges = gauges(node);
+      var heap = findHeap(node);
+      var gauges = gauges(node, heap);
       long startNanos = System.nanoTime();
       long endNanos = startNanos + Duration.ofMinutes(MINUTES).toNanos();
       var clients = new ArrayList<Future<Long>>();
@@ -64,7 +68,7 @@ class SoakScenario {
         clients.add(threads.submit(() -> client.runUntil(endNanos)));
       }
       try {
-        observe(node, rest, gauges, clients, startNanos);
+        observe(node, heap, rest, gauges, clients, startNanos);
         long steps = 0;
         for (var client : clients) {
           steps += client.get();
@@ -75,7 +79,7 @@ class SoakScenario {
       }
 
       gauges.forEach(gauge -> System.out.println(gauge.series()));
-      System.out.printf("peak memory: %.0f of %d MiB%n", peakMib, MACHINE_MIB);
+      System.out.printf("peak memory, had the heap been full: %.0f of %d MiB%n", peakMib, MACHINE_MIB);
       assertThat(expected.findMismatches(store)).isEmpty();
       rest.awaitScan(rest.startScan("Deep"));
       assertThat(rest.deepScanIssues()).isEmpty();
@@ -108,13 +112,14 @@ class SoakScenario {
         """);
   }
 
-  private List<Gauge> gauges(RunningNode node) {
+  private List<Gauge> gauges(RunningNode node, AddressRange heap) {
     var database = new NodeDatabase(data);
     var origins = data.resolve("origins").toFile();
     Predicate<File> isJournal =
         file -> file.getParent().endsWith("/journal") && !file.getName().equals("ballast");
     return List.of(
-        new Gauge("jvm MiB", MEDIAN, 5, () -> readProc(node.jvm(), "status", "VmRSS") / 1024.0),
+        // The collector resizes the heap at any time, so its resident size shows no trend.
+        new Gauge("native MiB", MEDIAN, 5, () -> residentMibOutside(heap, node)),
         new Gauge("pg MiB", MEDIAN, 15, () -> postgresMib(node)),
         new Gauge(
             new ResourceSeries("heap MiB", MEDIAN, 5),
@@ -138,6 +143,7 @@ class SoakScenario {
   /// Does the operator's work and prints one line per sample.
   private void observe(
       RunningNode node,
+      AddressRange heap,
       NodeRestClient rest,
       List<Gauge> gauges,
       List<Future<Long>> clients,
@@ -167,7 +173,8 @@ class SoakScenario {
         }
       }
       System.out.println(line);
-      peakMib = Math.max(peakMib, peakJvmMib(node) + postgresMib(node));
+      double withFullHeapMib = residentMibOutside(heap, node) + (heap.end() - heap.start()) / MIB;
+      peakMib = Math.max(peakMib, Math.max(peakJvmMib(node), withFullHeapMib) + postgresMib(node));
 
       rest.get("/api/v1/tasks");
       rest.text("/metrics");
@@ -195,6 +202,32 @@ class SoakScenario {
         .filter(columns -> !columns[3].contains("jdk.internal.vm.Filler"))
         .mapToLong(columns -> Long.parseLong(columns[2]))
         .sum();
+  }
+
+  /// Returns the addresses that are reserved for both generations.
+  private static AddressRange findHeap(RunningNode node) throws Exception {
+    var addresses =
+        Pattern.compile("0x(\\p{XDigit}{16})")
+            .matcher(node.jcmd("GC.heap_info"))
+            .results()
+            .mapToLong(address -> Long.parseLong(address.group(1), 16))
+            .summaryStatistics();
+    assertThat(addresses.getCount()).isPositive();
+    return new AddressRange(addresses.getMin(), addresses.getMax());
+  }
+
+  private static double residentMibOutside(AddressRange heap, RunningNode node) throws IOException {
+    long kib = 0;
+    boolean outside = true;
+    for (var line : Files.readAllLines(Path.of("/proc/" + node.jvm().pid(), "smaps"))) {
+      if (line.matches("\\p{XDigit}+-.*")) {
+        long start = Long.parseUnsignedLong(line.substring(0, line.indexOf('-')), 16);
+        outside = start < heap.start() || start >= heap.end();
+      } else if (outside && line.startsWith("Rss:")) {
+        kib += Long.parseLong(line.replaceAll("\\D", ""));
+      }
+    }
+    return kib / 1024.0;
   }
 
   /// Leaves out mapped files, which the kernel drops before it runs out of memory.

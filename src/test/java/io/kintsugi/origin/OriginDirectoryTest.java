@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.origin.OriginRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -196,6 +197,25 @@ class OriginDirectoryTest {
 
     assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-disk", "added");
     assertThat(fixture.state("elsewhere").reason()).isEqualTo("no node hosts the origin");
+  }
+
+  @Test
+  void recoversOwnershipOfFileOriginsAfterTheDirectoryIsLost() throws Exception {
+    var first = fixture.origin("disk").start();
+    Files.createDirectories(fixture.root("mine"));
+    Files.createDirectories(fixture.root("theirs"));
+    var mine = definition("mine", OriginKind.LOCAL).withRole(OriginRole.FILES);
+    var theirs = definition("theirs", OriginKind.LOCAL).withRole(OriginRole.FILES);
+    fixture.request(
+        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(mine, OriginCredentials.NONE));
+    await().until(() -> Files.exists(directory.resolve("data/file-origins")));
+    fixture.stop(first);
+    fixture.originDirectory.owners.clear();
+    fixture.registry.definitions.put("theirs", new DefinitionRow(theirs, null, 1));
+
+    fixture.start();
+
+    assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-disk", "mine");
   }
 
   @Test

@@ -290,7 +290,7 @@ public final class S3HttpClient {
       Function<HttpClientResponse, Future<T>> bodyReader,
       Promise<T> promise,
       AtomicReference<@Nullable HttpClientRequest> activeRequest) {
-    http.request(options)
+    openRequest(options)
         .compose(httpRequest -> {
           if (promise.future().isComplete()) {
             httpRequest.reset();
@@ -314,7 +314,7 @@ public final class S3HttpClient {
   public Future<S3RequestBody> upload(S3ClientRequest request) {
     Promise<S3RequestBody> promise = Promise.promise();
     var options = options(request);
-    context.runOnContext(_ -> http.request(options).map(this::upload).onComplete(promise));
+    context.runOnContext(_ -> openRequest(options).map(this::upload).onComplete(promise));
     return promise
         .future()
         .onSuccess(upload -> {
@@ -322,6 +322,15 @@ public final class S3HttpClient {
             upload.abort();
           }
         });
+  }
+
+  /// A closed client throws instead of failing the future.
+  private Future<HttpClientRequest> openRequest(RequestOptions options) {
+    try {
+      return http.request(options);
+    } catch (IllegalStateException _) {
+      return Future.failedFuture(new HttpClosedException("the driver is closed"));
+    }
   }
 
   /// Only logs, because the response future reports the same failure.

@@ -1,5 +1,7 @@
 package io.kintsugi.origin.registry;
 
+import static java.util.stream.Collectors.toSet;
+import java.util.Set;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.OwnerOnlyFiles;
@@ -25,17 +27,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reads and writes the files that tie a node to its disks: the node name recorded in the data
-/// directory, and the marker and move stamp on each disk.
+/// Reads and writes the files that tie a node to its disks: the node name and the file
+/// origins recorded in the data directory, and the marker and move stamp on each disk.
 final class NodeIdentityFiles {
   private static final Logger LOG = LoggerFactory.getLogger(NodeIdentityFiles.class);
   private static final String NAME_FILE = "origin-owner";
+  private static final String FILE_ORIGINS_FILE = "file-origins";
   private static final String STAMP_FILE = "journal/move";
   private static final Pattern STAMP = Pattern.compile("([0-9]{1,18}) ([0-9a-f]{16})\\n");
   private static final long MARKER_TIMEOUT_SECONDS = 10;
 
   private final Vertx vertx;
-  private final @Nullable Path nameFile;
+  private final @Nullable Path dataDirectory;
 
   /// The latest read of each disk. One that hangs is shared, so that it holds only one thread.
   private final Map<String, Future<DiskContent>> diskReads = new HashMap<>();
@@ -51,38 +54,55 @@ final class NodeIdentityFiles {
 
   NodeIdentityFiles(Vertx vertx, @Nullable String dataDirectory) {
     this.vertx = vertx;
-    nameFile = dataDirectory == null ? null : Path.of(dataDirectory, NAME_FILE);
+    this.dataDirectory = dataDirectory == null ? null : Path.of(dataDirectory);
   }
 
   boolean hasDataDirectory() {
-    return nameFile != null;
+    return dataDirectory != null;
   }
 
   Future<Optional<String>> readNodeName() {
-    return nameFile == null
-        ? Future.succeededFuture(Optional.empty())
-        : vertx
-            .fileSystem()
-            .readFile(nameFile.toString())
-            .map(content -> Optional.of(content.toString(StandardCharsets.UTF_8).strip()))
-            .otherwise(Optional.empty());
+    return read(NAME_FILE);
   }
 
   /// Never fails, because the name is needed only if the node is renamed later.
   Future<?> writeNodeName(String node) {
-    var file = nameFile;
-    return file == null
-        ? Future.succeededFuture()
+    return write(NAME_FILE, node).otherwiseEmpty();
+  }
+
+  /// Returns the ids of the local file origins that this node has owned. Never fails.
+  Future<Set<String>> readFileOrigins() {
+    return read(FILE_ORIGINS_FILE).map(ids -> ids.stream().flatMap(String::lines).collect(toSet()));
+  }
+
+  Future<?> writeFileOrigins(Set<String> ids) {
+    return write(FILE_ORIGINS_FILE, String.join("\n", ids));
+  }
+
+  private Future<Optional<String>> read(String name) {
+    return dataDirectory == null
+        ? Future.succeededFuture(Optional.empty())
         : vertx
-            .executeBlocking(
-                () -> {
-                  OwnerOnlyFiles.write(file, node + "\n");
-                  return true;
-                },
-                false)
-            .onFailure(cause ->
-                LOG.warn("Failed to record the node name file={} error={}", file, cause.toString()))
-            .otherwiseEmpty();
+            .fileSystem()
+            .readFile(dataDirectory.resolve(name).toString())
+            .map(content -> Optional.of(content.toString(StandardCharsets.UTF_8).strip()))
+            .otherwise(Optional.empty());
+  }
+
+  private Future<?> write(String name, String text) {
+    if (dataDirectory == null) {
+      return Future.succeededFuture();
+    }
+    var file = dataDirectory.resolve(name);
+    return vertx
+        .executeBlocking(
+            () -> {
+              OwnerOnlyFiles.write(file, text + "\n");
+              return true;
+            },
+            false)
+        .onFailure(cause ->
+            LOG.warn("Failed to write a file of the node file={} error={}", file, cause.toString()));
   }
 
   /// Returns the origin that a local disk's marker names, or empty if it is unreadable. The marker

@@ -96,6 +96,12 @@ public final class OriginDirectory {
   /// Disks without an owner that this node added, or on which it found the marker.
   private final Set<String> adoptedIds = new HashSet<>();
 
+  /// The local file origins that this node has owned. They have no marker, so only this record in
+  /// the data directory shows whose they are after the loss of the database.
+  private Set<String> recordedFileOrigins = Set.of();
+
+  private Future<?> recording = Future.succeededFuture();
+
   /// Disks that this node no longer claims, because they have moved or lost their path.
   private final Set<String> releasedIds = new HashSet<>();
 
@@ -176,7 +182,8 @@ public final class OriginDirectory {
     var directory =
         env.bus().request(CatalogDirectoryContract.LIST_ORIGIN_OWNERS, new ListOriginOwners());
     var recordedName = files.readNodeName();
-    return Future.all(directory, recordedName)
+    var fileOrigins = files.readFileOrigins().onSuccess(ids -> recordedFileOrigins = ids);
+    return Future.all(directory, recordedName, fileOrigins)
         .compose(_ -> {
           var owners = directory.result().owners();
           newDataDirectory = files.hasDataDirectory() && recordedName.result().isEmpty();
@@ -581,7 +588,14 @@ public final class OriginDirectory {
     var lookups = new ArrayList<Future<?>>();
     for (var entry : registry.entries()) {
       var definition = entry.definition();
-      if (entry.owner() == null && !canHost(entry) && !excludedIds.contains(definition.id())) {
+      if (entry.owner() != null || canHost(entry) || excludedIds.contains(definition.id())) {
+        continue;
+      }
+      if (definition.holdsFiles()) {
+        if (recordedFileOrigins.contains(definition.id())) {
+          adoptedIds.add(definition.id());
+        }
+      } else {
         lookups.add(
             files
                 .readMarkerId(definition)
@@ -737,7 +751,28 @@ public final class OriginDirectory {
       assign(entry, owners.get(entry.definition().id()), readAtNanos);
     }
     if (started) {
+      recordFileOrigins(directory.owners());
       onStateChanged.run();
+    }
+  }
+
+  /// An origin without an owner stays on record, because the directory may be lost. The next
+  /// heartbeat repeats a write that has failed.
+  private void recordFileOrigins(List<OriginOwner> owners) {
+    if (!clustered || offline || !recording.isComplete()) {
+      return;
+    }
+    var ids = new HashSet<>(recordedFileOrigins);
+    for (var owner : owners) {
+      var definition = owner.report().definition();
+      if (isOwn(owner) && definition.holdsFiles() && !definition.kind().isShared()) {
+        ids.add(owner.originId());
+      } else {
+        ids.remove(owner.originId());
+      }
+    }
+    if (!ids.equals(recordedFileOrigins)) {
+      recording = files.writeFileOrigins(ids).onSuccess(_ -> recordedFileOrigins = ids);
     }
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.common.s3client;
 
+import io.vertx.core.http.HttpClosedException;
+import io.vertx.core.http.HttpMethod;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -20,6 +22,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -86,6 +89,16 @@ class S3HttpClientTest {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
+  }
+
+  @Test
+  void uploadAfterCloseFailsInsteadOfHanging() {
+    var client = new S3HttpClient(vertx, server.settings(), Clock.systemUTC());
+    client.close();
+
+    var upload = client.upload(S3ClientRequest.of(HttpMethod.PUT, "key"));
+
+    assertThat(upload.toCompletionStage()).failsWithin(MAX_ELAPSED).withThrowableThat().havingCause().isInstanceOf(HttpClosedException.class);
   }
 
   @Test
