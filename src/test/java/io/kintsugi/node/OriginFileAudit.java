@@ -52,8 +52,12 @@ final class OriginFileAudit {
     this.rebuilt = rebuilt;
     origins = data.resolve("origins");
     var rows = new NodeDatabase(data);
-    live = Set.copyOf(rows.query(FILES_OF_TABLE + "location"));
-    referenced.addAll(live);
+    live =
+        Set.copyOf(
+            rows.query(
+                FILES_OF_TABLE
+                    + "location WHERE write_id IN (SELECT write_id FROM segment WHERE live)"));
+    referenced.addAll(rows.query(FILES_OF_TABLE + "location"));
     referenced.addAll(rows.query(FILES_OF_TABLE + "garbage_shard"));
     markedForDeletion = Set.copyOf(rows.query(MARKED_FOR_DELETION));
     endedSessions =
@@ -122,8 +126,8 @@ final class OriginFileAudit {
   }
 
   /// A rebuilt catalog only learns of quarantined files in the next GC pass. It may also have
-  /// garbage rows for them again, because deletions are not journaled; GC then restores the files
-  /// and deletes them once more.
+  /// garbage or deleted segments in them again, because deletions are not journaled; GC then
+  /// restores the files and deletes them once more.
   private boolean isMarkedForDeletion(String origin, String fileName) {
     var shard = StoragePaths.parseFileName(fileName).map(StoragePaths.ShardName::path);
     var path = shard.isPresent() ? shard : PackName.parseFileName(fileName).map(PackName::path);

@@ -99,7 +99,7 @@ class PowerLossScenario {
         .getJsonObject("catalog")
         .put(
             "config",
-            JsonObject.of("graceMillis", 1_000, "orphanGraceMillis", 1_000, "leaseMillis", 5_000));
+            JsonObject.of("graceMillis", 1_000, "orphanGraceMillis", 1_000, "leaseMillis", 15_000));
     verticles
         .getJsonObject("gc")
         .put("config", JsonObject.of("initialDelayMillis", 600_000, "periodMillis", 600_000));

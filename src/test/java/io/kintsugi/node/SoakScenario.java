@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import java.util.regex.Pattern;
 import static io.kintsugi.node.ResourceSeries.Level.MEDIAN;
 import static io.kintsugi.node.ResourceSeries.Level.PEAK;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,6 +16,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -79,7 +79,8 @@ class SoakScenario {
       }
 
       gauges.forEach(gauge -> System.out.println(gauge.series()));
-      System.out.printf("peak memory, had the heap been full: %.0f of %d MiB%n", peakMib, MACHINE_MIB);
+      System.out.printf(
+          "peak memory, had the heap been full: %.0f of %d MiB%n", peakMib, MACHINE_MIB);
       assertThat(expected.findMismatches(store)).isEmpty();
       rest.awaitScan(rest.startScan("Deep"));
       assertThat(rest.deepScanIssues()).isEmpty();

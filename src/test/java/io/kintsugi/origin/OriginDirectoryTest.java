@@ -1,6 +1,5 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.origin.OriginRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -22,6 +21,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.testing.TopologyFixture;

@@ -1,8 +1,7 @@
 package io.kintsugi.origin.registry;
 
-import static java.util.stream.Collectors.toSet;
-import java.util.Set;
 import static java.util.Objects.requireNonNull;
+import static java.util.stream.Collectors.toSet;
 
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.MoveStamp;
@@ -21,14 +20,15 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reads and writes the files that tie a node to its disks: the node name and the file
-/// origins recorded in the data directory, and the marker and move stamp on each disk.
+/// Reads and writes the files that tie a node to its disks: the node name and the file origins
+/// recorded in the data directory, and the marker and move stamp on each disk.
 final class NodeIdentityFiles {
   private static final Logger LOG = LoggerFactory.getLogger(NodeIdentityFiles.class);
   private static final String NAME_FILE = "origin-owner";
@@ -102,7 +102,8 @@ final class NodeIdentityFiles {
             },
             false)
         .onFailure(cause ->
-            LOG.warn("Failed to write a file of the node file={} error={}", file, cause.toString()));
+            LOG.warn(
+                "Failed to write a file of the node file={} error={}", file, cause.toString()));
   }
 
   /// Returns the origin that a local disk's marker names, or empty if it is unreadable. The marker

@@ -1,7 +1,5 @@
 package io.kintsugi.common.s3client;
 
-import io.vertx.core.http.HttpClosedException;
-import io.vertx.core.http.HttpMethod;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -18,6 +16,8 @@ import io.kintsugi.driver.FakeS3;
 import io.kintsugi.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClosedException;
+import io.vertx.core.http.HttpMethod;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;
@@ -98,7 +98,11 @@ class S3HttpClientTest {
 
     var upload = client.upload(S3ClientRequest.of(HttpMethod.PUT, "key"));
 
-    assertThat(upload.toCompletionStage()).failsWithin(MAX_ELAPSED).withThrowableThat().havingCause().isInstanceOf(HttpClosedException.class);
+    assertThat(upload.toCompletionStage())
+        .failsWithin(MAX_ELAPSED)
+        .withThrowableThat()
+        .havingCause()
+        .isInstanceOf(HttpClosedException.class);
   }
 
   @Test
