@@ -123,7 +123,8 @@ class S3UnauthorizedBodyTest {
     var headers = Map.of("Content-Length", "" + 8 * MIB);
     client.send(client.signedHead("PUT", "/stalled/k", "UNSIGNED-PAYLOAD", headers));
     client.send(new byte[MIB / 16]);
-    await().until(() -> !lookups.isEmpty() && !fits(budgetBytes - MIB / 32));
+    // The gateway stops after the read that exceeds 16 KiB, whatever the sizes of the reads.
+    await().until(() -> !lookups.isEmpty() && !fits(budgetBytes - MIB / 64));
     var rest =
         gateway.vertx.executeBlocking(() -> {
           client.send(new byte[8 * MIB - MIB / 16]);

@@ -1,7 +1,6 @@
 package io.kintsugi.web;
 
 import io.kintsugi.core.MemoryBudgets;
-import io.vertx.core.Future;
 
 /// Observes the process-wide upload budget. A gateway that an earlier test closed in the middle of
 /// an upload still holds a part of it, so tests compare with what was free when they started.
@@ -9,18 +8,11 @@ public final class UploadBudgetProbe {
   private UploadBudgetProbe() {}
 
   public static boolean fits(long bytes) {
-    return GatewayMemoryLimiter.SHARED.runUrgent(bytes, Future::succeededFuture).succeeded();
+    return bytes <= freeBytes();
   }
 
+  /// Reserves nothing, which would make the gateway refuse a request at that moment.
   public static long freeBytes() {
-    long free = 0;
-    for (long step = Long.highestOneBit(MemoryBudgets.PROCESS.gatewayBytes());
-        step > 0;
-        step /= 2) {
-      if (fits(free + step)) {
-        free += step;
-      }
-    }
-    return free;
+    return MemoryBudgets.PROCESS.gatewayBytes() - GatewayMemoryLimiter.SHARED.usedBytes();
   }
 }
