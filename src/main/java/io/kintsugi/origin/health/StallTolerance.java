@@ -6,13 +6,16 @@ import java.util.Comparator;
 
 /// Learns how long an origin may pause without being stalled.
 ///
-/// A pause is a slow task that succeeded; tasks that overlap its end belong to the same pause. The
-/// tolerance follows the second longest recent pause. An origin that is slow time and again is
-/// therefore waited for, while a single freeze teaches nothing.
+/// A pause is a slow task that succeeded; tasks that overlap the end of its longest one belong to
+/// the same pause. The tolerance follows the second longest recent pause. An origin that is slow
+/// time and again is therefore waited for, while a single freeze teaches nothing.
 final class StallTolerance {
   private static final long MIN_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
   private static final int MAX_PAUSES = 8;
   private static final int MARGIN_FACTOR = 2;
+
+  /// Half of the default request timeout, which leaves a write time to move to other origins.
+  private static final long MAX_NANOS = Duration.ofSeconds(15).toNanos();
 
   /// The pauses are forgotten after this many durable writes without one.
   static final int FORGET_AFTER_WRITES = 32;
@@ -32,7 +35,11 @@ final class StallTolerance {
     }
     writesSincePause = 0;
     if (!pauses.isEmpty() && nowNanos - lastPauseEndNanos < durationNanos) {
-      pauses.add(Math.max(pauses.removeLast(), durationNanos));
+      if (durationNanos > pauses.getLast()) {
+        pauses.removeLast();
+        pauses.add(durationNanos);
+        lastPauseEndNanos = nowNanos;
+      }
       return;
     }
     lastPauseEndNanos = nowNanos;
@@ -51,6 +58,6 @@ final class StallTolerance {
   long nanos() {
     long usualPause =
         pauses.stream().sorted(Comparator.reverseOrder()).skip(1).findFirst().orElse(0L);
-    return Math.max(minNanos, MARGIN_FACTOR * usualPause);
+    return Math.clamp(MARGIN_FACTOR * usualPause, minNanos, MAX_NANOS);
   }
 }

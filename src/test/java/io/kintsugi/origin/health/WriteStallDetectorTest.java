@@ -100,6 +100,27 @@ class WriteStallDetectorTest {
   }
 
   @Test
+  void freezeCountsOnceAlthoughSomeOfItsTasksBeganInThePauseBefore() {
+    pause(1_000);
+    advance(10_000);
+    for (long millis : new long[] {11_000, 10_000, 11_000}) {
+      detector.recordTask(Duration.ofMillis(millis).toNanos());
+    }
+    advance(250);
+
+    assertThat(pause(4_000)).isTrue();
+  }
+
+  @Test
+  void longPausesStillLeaveAWriteTimeToMove() {
+    pause(25_000);
+    pause(25_000);
+
+    assertThat(pause(14_000)).isFalse();
+    assertThat(pause(16_000)).isTrue();
+  }
+
+  @Test
   void learnsRepeatedPausesButNotASingleFreeze() {
     assertThat(pause(4_000)).isTrue();
     assertThat(pause(4_000)).isTrue();
