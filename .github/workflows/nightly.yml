@@ -28,10 +28,7 @@ jobs:
           fetch-depth: 0 # The upgrade tests build earlier commits.
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - name: Install the test tools
-        run: |
-          bin/verify --all --part 9999/9999 # This part has no test class: it only installs and builds.
-          apt-get -q install -y --no-install-recommends xfsprogs
+      - run: bin/verify --install
       - uses: mamba-org/setup-micromamba@v2
         with:
           environment-name: minio

@@ -29,7 +29,7 @@ jobs:
       - name: Compare the version with the tag
         if: github.ref_type == 'tag'
         run: ls "target/release/kintsugi_${GITHUB_REF_NAME#v}_amd64.deb"
-      - run: bin/verify --part 9999/9999 # This part has no test class: it only installs and builds.
+      - run: bin/verify --install
       - run: src/test/release/runtime
       - uses: actions/upload-artifact@v7
         with:

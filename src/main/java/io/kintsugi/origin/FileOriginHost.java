@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.driver.StorageDriver;
@@ -51,6 +52,13 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
                 .trackRead(request.fingerprint().sizeBytes(), FileHasher.start(origin, request)));
     new FileWriteHandler(origin, ioStats()).registerHandlers(id);
     new FileSyncRequestHandler(origin).registerHandlers();
+    bus.subscribe(
+        CatalogJournalContract.FENCE_CHANGED,
+        fence -> {
+          if (fence.isUnfenced()) {
+            origin.reloadRoot();
+          }
+        });
     TempFileSweeper.forFileOrigin(origin).start();
     return bus.registered().compose(_ -> origin.check());
   }

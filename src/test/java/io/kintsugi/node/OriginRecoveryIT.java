@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -75,6 +76,7 @@ class OriginRecoveryIT {
   void recoverCommandRestoresOriginsWithoutConfiguration() throws Exception {
     createStore("");
     loseSystemDisk();
+    var lostAt = Instant.now();
     var moved = Files.move(disk, temp.resolve("moved"));
 
     var result =
@@ -91,6 +93,8 @@ class OriginRecoveryIT {
           .atMost(TIMEOUT)
           .until(() ->
               new NodeDatabase(data).query("SELECT origin_id FROM recovered_origin").isEmpty());
+      var knownRoots = "SELECT origin_id FROM file_root WHERE detected_at < '%s'".formatted(lostAt);
+      assertThat(new NodeDatabase(data).query(knownRoots)).contains("pictures");
     }
     // Development mode needs no token.
     var config = Files.writeString(system.resolve("new.toml"), diskTable("disk", moved));

@@ -13,7 +13,10 @@ import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -245,6 +248,21 @@ class FileOriginTest {
     assertFails(
         UNAVAILABLE, () -> fixture.request(find, new FindFile("fotos/b", "fotos")), "fotos");
     assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
+  }
+
+  @Test
+  void rootOfRebuiltCatalogReplacesTheOneSeenBeforeTheRebuild() throws Exception {
+    create("nas", files);
+    var unfenced = new FenceState(FenceCode.READY, null);
+    var seen = fixture.roots.remove("nas");
+    fixture.publish(CatalogJournalContract.FENCE_CHANGED, unfenced);
+    await().untilAsserted(() -> assertThat(fixture.roots).containsEntry("nas", seen));
+
+    fixture.roots.put("nas", "the disk that is not mounted");
+    fixture.publish(CatalogJournalContract.FENCE_CHANGED, unfenced);
+
+    await().until(() -> state().marker() == MarkerState.FOREIGN);
+    assertFails(UNAVAILABLE, () -> find("a"));
   }
 
   @Test

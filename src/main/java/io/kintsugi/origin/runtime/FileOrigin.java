@@ -46,6 +46,7 @@ public final class FileOrigin extends AbstractOrigin {
   private final Supplier<Duration> probeTimeout;
 
   private @Nullable String registeredRoot;
+  private boolean rootOutdated;
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
   private boolean written;
   private final SyncedDirectoryCache directories;
@@ -146,15 +147,30 @@ public final class FileOrigin extends AbstractOrigin {
         });
   }
 
+  /// Reads the registered root again. An empty or outdated catalog may have named another one.
+  public void reloadRoot() {
+    // A probe that is running may already have read it.
+    check()
+        .onComplete(_ -> {
+          rootOutdated = true;
+          check();
+        });
+  }
+
   private Future<Void> loadRegisteredRoot() {
-    return registeredRoot != null
+    return registeredRoot != null && !rootOutdated
         ? Future.succeededFuture()
         : env.bus()
             .request(GET_FILE_ROOT, new GetFileRoot(id()))
-            .map(result -> {
-              registeredRoot = result.identity();
-              return null;
-            });
+            .compose(stored -> {
+              var known = registeredRoot;
+              if (stored.identity() == null && known != null) {
+                return saveRoot(known);
+              }
+              registeredRoot = stored.identity();
+              return Future.succeededFuture();
+            })
+            .onSuccess(_ -> rootOutdated = false);
   }
 
   /// No file is served or changed before the repairs that a crash or error has interrupted are
