@@ -171,6 +171,8 @@ public final class TreeMaintenanceContract {
   /// @param corrupt corrupt files found
   /// @param error why verification is stalled, or null
   /// @param unreadPaths the first few unreadable paths, or null
+  /// @param ioErrorPaths the first few files that gave an I/O error when they were last read, also
+  ///   by an earlier run, or null
   public record SourceProgress(
       String originId,
       String path,
@@ -182,8 +184,10 @@ public final class TreeMaintenanceContract {
       @JsonProperty("unread") long unreadable,
       @JsonProperty("rotten") long corrupt,
       @Nullable String error,
-      @Nullable List<UnreadablePath> unreadPaths) {
+      @Nullable List<UnreadablePath> unreadPaths,
+      @Nullable List<String> ioErrorPaths) {
     public SourceProgress {
+      ioErrorPaths = ioErrorPaths == null ? null : List.copyOf(ioErrorPaths);
       unreadPaths = unreadPaths == null ? null : List.copyOf(unreadPaths);
     }
 
@@ -198,7 +202,23 @@ public final class TreeMaintenanceContract {
         long unreadable,
         long corrupt,
         @Nullable String error) {
-      this(originId, path, after, ended, files, bytes, readBytes, unreadable, corrupt, error, null);
+      this(
+          originId,
+          path,
+          after,
+          ended,
+          files,
+          bytes,
+          readBytes,
+          unreadable,
+          corrupt,
+          error,
+          null,
+          null);
+    }
+
+    public List<String> ioErrorSamples() {
+      return ioErrorPaths == null ? List.of() : ioErrorPaths;
     }
 
     public List<UnreadablePath> unreadableSamples() {

@@ -14,7 +14,10 @@ import io.kintsugi.federation.maintenance.TreeVerifier;
 import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Handles bus requests to start verifying a tree and to report its maintenance status.
@@ -92,7 +95,37 @@ final class TreeMaintenanceHandler {
         healer.isBusy() || synchronizer.isBusy()
             ? RunState.HEALING
             : verifier.isBusy() ? RunState.SCANNING : RunState.IDLE;
-    return new SubsystemStatus("trees", activity, env.clock().instant(), corruptionSummary());
+    var problems =
+        Stream.of(corruptionSummary(), ioErrorSummary())
+            .filter(Objects::nonNull)
+            .collect(Collectors.joining("; "));
+    return new SubsystemStatus(
+        "trees", activity, env.clock().instant(), problems.isEmpty() ? null : problems);
+  }
+
+  /// Names a few files that a verification could not read because of an I/O error, or returns null.
+  private @Nullable String ioErrorSummary() {
+    var files =
+        registry.cachedTrees().stream()
+            .flatMap(tree -> Optional.ofNullable(verifier.progress(tree)).stream())
+            .flatMap(verification -> verification.sources().stream())
+            .flatMap(source ->
+                source.ioErrorSamples().stream()
+                    .map(path ->
+                        "%s:%s%s%s"
+                            .formatted(
+                                source.originId(),
+                                source.path(),
+                                source.path().isEmpty() ? "" : "/",
+                                path)))
+            .distinct()
+            .toList();
+    return files.isEmpty() ? null : "files with I/O errors: " + joinExamples(files);
+  }
+
+  private static String joinExamples(List<String> all) {
+    return all.stream().limit(MAX_EXAMPLES).collect(Collectors.joining(", "))
+        + (all.size() > MAX_EXAMPLES ? ", ..." : "");
   }
 
   /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.
@@ -100,19 +133,11 @@ final class TreeMaintenanceHandler {
     var visible =
         corruptReplicas.listPresent().stream()
             .filter(corrupt -> !registry.treeKeysOf(corrupt.originId(), corrupt.path()).isEmpty())
-            .toList();
-    if (visible.isEmpty()) {
-      return null;
-    }
-    var examples =
-        visible.stream()
-            .limit(MAX_EXAMPLES)
             .map(corrupt ->
                 "%s:%s %s".formatted(corrupt.originId(), corrupt.path(), corrupt.state()))
-            .collect(Collectors.joining(", "));
-    return visible.size()
-        + " corrupt replicas: "
-        + examples
-        + (visible.size() > MAX_EXAMPLES ? ", ..." : "");
+            .toList();
+    return visible.isEmpty()
+        ? null
+        : visible.size() + " corrupt replicas: " + joinExamples(visible);
   }
 }

@@ -370,7 +370,11 @@ public final class FakeFileOrigins {
   private static FakeFile file(InMemoryOrigin origin, String path) {
     var unreadable = origin.unreadableReason(path);
     if (unreadable != null) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable, "what", "file-unreadable");
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable, "what", "file-unreadable")
+          .withDetails(
+              unreadable.startsWith("I/O error")
+                  ? Map.of(OriginFileReadContract.IO_ERROR, "true")
+                  : Map.of());
     }
     var file = origin.files.get(path);
     if (file == null) {

@@ -155,7 +155,7 @@ public abstract class TreeMaintenanceFixture {
         .orElseThrow();
   }
 
-  @Nullable String healthError() {
+  protected @Nullable String healthError() {
     return request(TreeMaintenanceContract.STATUS, new SubsystemStatus.GetStatus()).errorMessage();
   }
 }

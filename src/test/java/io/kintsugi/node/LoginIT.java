@@ -13,6 +13,7 @@ import io.vertx.core.json.JsonObject;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -239,13 +240,15 @@ class LoginIT {
 
     client.admin("PUT", "buckets/shared/content?key=lent", new JsonObject());
     var share = "/api/v1/buckets/shared/share?key=lent";
-    var link =
+    var issued =
         await()
             .until(
-                () -> client.call(session, "POST", share, JsonObject.of("expires_in", "1h")),
+                () -> client.call(session, "POST", share, JsonObject.of("expires_in", "7d")),
                 response -> response.status() == 200)
-            .data()
-            .getString("path");
+            .data();
+    assertThat(Instant.parse(issued.getString("expires_at")))
+        .isBeforeOrEqualTo(Instant.now().plus(Duration.ofHours(12)));
+    var link = issued.getString("path");
     assertThat(client.call("GET", link, null).status()).isEqualTo(200);
 
     client.admin("DELETE", "groups/viewers", null);

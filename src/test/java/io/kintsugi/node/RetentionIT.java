@@ -104,6 +104,22 @@ class RetentionIT {
   }
 
   @Test
+  void replacedRuleKeepsItsFilterUnlessThatIsCleared() throws Exception {
+    store.createBucket("filtered");
+    var add = "retention add tmp --bucket filtered --prefix= --set expire_after=";
+    var policy = POLICY + "/buckets/filtered";
+    cli(add + "9d --set filter.tags={\"tmp\":\"true\"} --set filter.larger_than=5");
+
+    cli(add + "2d --set filter.larger_than=null --set filter.smaller_than=9");
+    cli(add + "1d");
+
+    assertThat(node.rest().get(policy).at("/rules/0/filter"))
+        .hasToString("{\"tags\":{\"tmp\":\"true\"},\"smaller_than\":9}");
+    cli(add + "1d --set filter=null");
+    assertThat(node.rest().get(policy).at("/rules/0").has("filter")).isFalse();
+  }
+
+  @Test
   void noRuleExpiresInternalBuckets() throws Exception {
     store.createBucket("internal");
     store.put("internal", "block", BODY);

@@ -318,7 +318,9 @@ class FileOriginHealthTest {
                 OriginFileReadContract.HASH_FILE.at("nas"),
                 new HashFile("a", "", find("a"), FileRateLimit.NONE, 60_000)))
         .satisfies(thrown ->
-            assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("file-unreadable"));
+            assertThat(KintsugiException.from(thrown).details())
+                .containsEntry("what", "file-unreadable")
+                .containsKey(OriginFileReadContract.IO_ERROR));
   }
 
   @Test

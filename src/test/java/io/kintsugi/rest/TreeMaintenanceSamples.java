@@ -33,7 +33,8 @@ final class TreeMaintenanceSamples {
                       1,
                       1,
                       null,
-                      List.of(new UnreadablePath("lost+found/", "permission denied: lost+found"))),
+                      List.of(new UnreadablePath("lost+found/", "permission denied: lost+found")),
+                      null),
                   new SourceProgress("box", "", "", false, 0, 0, 0, 0, 0, "does not answer"))),
           AT.plusSeconds(60),
           List.of(

@@ -50,7 +50,7 @@ public final class RetentionCommand extends Subcommand {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Adds a rule, or replaces the one with that id.")
+      description = "Adds a rule, or replaces the one with that id and keeps its filter.")
   int add(
       @Mixin Scope scope,
       @Mixin DryRunOption dryRun,
@@ -67,12 +67,21 @@ public final class RetentionCommand extends Subcommand {
               paramLabel = "FIELD=VALUE",
               description =
                   "Sets expire_after, noncurrent_after, keep_noncurrent,"
-                      + " remove_delete_markers, abort_uploads_after or enabled.")
+                      + " remove_delete_markers, abort_uploads_after, enabled, filter.tags,"
+                      + " filter.larger_than or filter.smaller_than. null clears a filter.")
           Map<String, String> fields) {
-    var change = withoutRule(api().get(scope.path()), id);
-    change
-        .withArrayProperty("rules")
-        .add(PolicyCommand.parseFields(fields).put("id", id).put("prefix", prefix));
+    var policy = api().get(scope.path());
+    var rule = PolicyCommand.parseFields(fields).put("id", id).put("prefix", prefix);
+    for (var replaced : policy.path("rules")) {
+      // Without its filter, the rule would expire every object below the prefix.
+      if (replaced.path("id").asText().equals(id) && !fields.containsKey("filter")) {
+        for (var field : replaced.path("filter").properties()) {
+          rule.withObjectProperty("filter").putIfAbsent(field.getKey(), field.getValue());
+        }
+      }
+    }
+    var change = withoutRule(policy, id);
+    change.withArrayProperty("rules").add(rule);
     return apply(scope, dryRun, change);
   }
 

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 /// identity afterwards. Uncertain results are UNAVAILABLE or TIMEOUT. UNAVAILABLE with
 /// `what=unread` concerns only the requested file.
 public final class OriginFileReadContract {
+  /// A detail of FILE_UNREADABLE that tells an I/O error from a lack of permission.
+  public static final String IO_ERROR = "io_error";
+
   public static final Topic<OriginState> FILE_ORIGIN_CHANGED =
       new Topic<>("origin.event.file-origin-changed.v1", OriginState.class).local();
 

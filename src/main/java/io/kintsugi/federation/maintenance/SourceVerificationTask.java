@@ -1,9 +1,11 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
@@ -22,6 +24,8 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Verifies the files of one tree source sequentially, keeping a resumable checkpoint.
@@ -48,6 +52,7 @@ final class SourceVerificationTask {
   private long unreadable;
   private long corrupt;
   private final Map<String, UnreadablePath> unreadableSamples = new LinkedHashMap<>();
+  private final Set<String> ioErrorSamples = new TreeSet<>(Utf8Order.COMPARATOR);
   private @Nullable String error;
 
   /// Like `error`, but kept during the next attempt until that has verified a file.
@@ -85,12 +90,15 @@ final class SourceVerificationTask {
     checkpoint
         .unreadableSamples()
         .forEach(skipped -> unreadableSamples.put(skipped.path(), skipped));
+    ioErrorSamples.addAll(checkpoint.ioErrorSamples());
     rateLimiter = newRateLimiter(env, tree);
     retryAtNanos = env.nanos();
   }
 
-  static SourceProgress initialProgress(Source source) {
-    return new SourceProgress(source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null);
+  /// @param ioErrorSamples those of the previous run, which stand until this one has passed them
+  static SourceProgress initialProgress(Source source, List<String> ioErrorSamples) {
+    return new SourceProgress(
+        source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null, null, ioErrorSamples);
   }
 
   SourceProgress progress() {
@@ -105,7 +113,8 @@ final class SourceVerificationTask {
         unreadable,
         corrupt,
         error,
-        List.copyOf(unreadableSamples.values()));
+        List.copyOf(unreadableSamples.values()),
+        List.copyOf(ioErrorSamples));
   }
 
   boolean isEnded() {
@@ -165,6 +174,7 @@ final class SourceVerificationTask {
     cursor.drainUnreadable().forEach(skipped -> recordUnreadable(skipped.path(), skipped.reason()));
     if (cursor.isExhausted()) {
       ended = true;
+      ioErrorSamples.removeIf(this::isAhead);
       done.complete();
       return;
     }
@@ -186,7 +196,7 @@ final class SourceVerificationTask {
     while (index < page.size()
         && (page.get(index).isEmpty() || isVerifiedInThisRun(page.get(index).getFirst()))) {
       if (!page.get(index).isEmpty()) {
-        advancePast(page.get(index).getFirst());
+        advancePast(page.get(index).getFirst(), false);
       }
       index++;
     }
@@ -199,8 +209,8 @@ final class SourceVerificationTask {
     // The origin limits the rate within a file; this limits it across files.
     var permit = rateLimiter.acquire(replica.fingerprint().sizeBytes());
     verifyFile(replica)
-        .onSuccess(_ -> {
-          advancePast(replica);
+        .onSuccess(ioError -> {
+          advancePast(replica, ioError);
           permit.onSuccess(_ -> verifyNextFile(cursor, page, next, done));
         })
         .onFailure(cause -> {
@@ -215,30 +225,41 @@ final class SourceVerificationTask {
     return record != null && replica.sha256() != null && !record.verified().isBefore(startedAt);
   }
 
-  private void advancePast(FileReplica replica) {
+  private boolean isAhead(String path) {
+    return Utf8Order.COMPARATOR.compare(path, after) > 0;
+  }
+
+  private void advancePast(FileReplica replica, boolean ioError) {
+    var path = relativePath(replica);
+    ioErrorSamples.removeIf(
+        sample -> isAhead(sample) && Utf8Order.COMPARATOR.compare(sample, path) <= 0);
+    if (ioError && ioErrorSamples.size() < MAX_UNREADABLE_SAMPLES) {
+      ioErrorSamples.add(path);
+    }
     unresolvedError = null;
     lastProgressNanos = env.nanos();
     files++;
     bytes += replica.fingerprint().sizeBytes();
-    after = relativePath(replica);
+    after = path;
   }
 
-  /// Skips a file that is unreadable or changing. Fails only if the origin or catalog is
-  /// unavailable.
-  private Future<Void> verifyFile(FileReplica replica) {
+  /// Skips a file that is unreadable or changing, and returns whether it gave an I/O error. Fails
+  /// only if the origin or catalog is unavailable.
+  private Future<Boolean> verifyFile(FileReplica replica) {
     return replicaVerifier
         .verify(replica, tree.rateLimit())
         .map(record -> {
           readBytes += replica.fingerprint().sizeBytes();
           corrupt += record.corruptSha256() == null ? 0 : 1;
-          return (Void) null;
+          return false;
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           return (isFileLevelFailure(failure)
                   ? Future.<Void>succeededFuture()
                   : requireOriginAndCatalog(replica))
-              .onSuccess(_ -> recordUnreadable(relativePath(replica), failure.text()));
+              .onSuccess(_ -> recordUnreadable(relativePath(replica), failure.text()))
+              .map(failure.detail(OriginFileReadContract.IO_ERROR) != null);
         });
   }
 

@@ -30,6 +30,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -250,7 +251,7 @@ public final class TreeVerifier {
               tree,
               source,
               started,
-              checkpointFor(source, unfinished)));
+              checkpointFor(tree, source, unfinished)));
     }
     var last = lastVerification(tree);
     var run =
@@ -265,15 +266,20 @@ public final class TreeVerifier {
         .onFailure(_ -> runs.remove(tree.name(), run));
   }
 
-  private static SourceProgress checkpointFor(Source source, @Nullable Verification unfinished) {
-    return unfinished == null
-        ? SourceVerificationTask.initialProgress(source)
-        : unfinished.sources().stream()
-            .filter(progress ->
-                progress.originId().equals(source.originId())
-                    && progress.path().equals(source.path()))
-            .findFirst()
-            .orElseGet(() -> SourceVerificationTask.initialProgress(source));
+  private SourceProgress checkpointFor(
+      Tree tree, Source source, @Nullable Verification unfinished) {
+    var ioErrors = findProgress(source, lastVerification(tree)).map(SourceProgress::ioErrorSamples);
+    return findProgress(source, unfinished)
+        .orElseGet(
+            () -> SourceVerificationTask.initialProgress(source, ioErrors.orElse(List.of())));
+  }
+
+  private static Optional<SourceProgress> findProgress(
+      Source source, @Nullable Verification verification) {
+    return Optional.ofNullable(verification).map(Verification::sources).orElse(List.of()).stream()
+        .filter(progress ->
+            progress.originId().equals(source.originId()) && progress.path().equals(source.path()))
+        .findFirst();
   }
 
   private void resume(Run run) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -27,6 +28,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
@@ -465,8 +467,13 @@ public final class FileOrigin extends AbstractOrigin {
       }
     }
     healthTracker.publishState();
-    return operation == IoOperationType.READ && isFileSpecific(DriverErrorMapper.driverError(cause))
+    var error = DriverErrorMapper.driverError(cause);
+    return operation == IoOperationType.READ && isFileSpecific(error)
         ? KintsugiException.of(failure.code(), failure.text(), FailureReason.FILE_UNREADABLE)
+            .withDetails(
+                error instanceof DriverError.Io
+                    ? Map.of(OriginFileReadContract.IO_ERROR, "true")
+                    : Map.of())
             .withCause(cause)
         : failure;
   }

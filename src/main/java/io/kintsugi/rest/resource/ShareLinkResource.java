@@ -36,6 +36,9 @@ public final class ShareLinkResource {
   private static final String DOWNLOAD = "/api/v1/shared";
   private static final Duration MAX_LIFETIME = Duration.ofDays(7);
 
+  /// That of a session, because the identity provider does not report that it has disabled someone.
+  private static final Duration MAX_EXTERNAL_LIFETIME = Duration.ofHours(12);
+
   private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
   private final BucketAccessLoader accessLoader;
@@ -96,8 +99,12 @@ public final class ShareLinkResource {
           }
           return millis;
         });
+    var creator = requireNonNull(request.principal());
+    if (creator.user().startsWith(Principal.EXTERNAL_NAME_PREFIX)) {
+      lifetimeMillis = Math.min(lifetimeMillis, MAX_EXTERNAL_LIFETIME.toMillis());
+    }
     var requested = env.clock().instant().plusMillis(lifetimeMillis);
-    var limit = requireNonNull(request.principal()).expires();
+    var limit = creator.expires();
     return limit != null && limit.isBefore(requested) ? limit : requested;
   }
 

@@ -98,6 +98,6 @@ export const ALERT_ADVICE = new Map(Object.entries({
   HealingStopped: ['Switch healing back on.', 'resume-healing'],
   HealingBlocked: ['Add an origin in another failure domain, or cancel the drain.', 'origins', 'tasks'],
   JournalDegraded: ['Make enough origins reachable and writable.', 'origins', 'system'],
-  TreeFilesCorrupt: ['Let the tree heal its files if another source has them, and otherwise restore them from a backup.', 'buckets'],
+  TreeFilesCorrupt: ['Let the tree heal its files if another source has them, and otherwise restore them from a backup. Replace a file with an I/O error yourself, and verify again.', 'buckets'],
   ComponentDegraded: ['Remove the cause that the message names. The task list shows the work that it holds up.', 'tasks'],
 }));

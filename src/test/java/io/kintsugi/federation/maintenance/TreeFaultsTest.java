@@ -125,6 +125,33 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   }
 
   @Test
+  void fileWithAnIoErrorIsReportedUntilItIsReadOrGone() {
+    var a = addOrigin("a");
+    for (var path : List.of("a", "deleted", "ill", "private", "z")) {
+      a.put(path, path);
+    }
+    a.unreadable.put("private", DENIED);
+    List.of("deleted", "ill", "z").forEach(path -> a.unreadable.put(path, "I/O error: " + path));
+    createTree(OFF, new Source("a", "", 10));
+    verify();
+    assertThat(healthError()).isEqualTo("files with I/O errors: a:deleted, a:ill, a:z");
+
+    // A run that has not reached the files does not clear them.
+    a.files.keySet().removeAll(List.of("deleted", "z"));
+    Promise<Void> gate = Promise.promise();
+    a.hashGate = gate.future();
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    assertThat(healthError()).contains("a:ill");
+
+    gate.complete();
+    verify();
+    assertThat(healthError()).isEqualTo("files with I/O errors: a:ill");
+    a.unreadable.remove("ill");
+    verify();
+    assertThat(healthError()).isNull();
+  }
+
+  @Test
   @DisplayName("B2: an unreadable directory makes a listing incomplete")
   void unreadableDirectoryMakesListingIncomplete() {
     addOrigin("a").put("a", "a");
