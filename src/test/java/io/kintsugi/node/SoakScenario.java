@@ -41,6 +41,7 @@ class SoakScenario {
 
   @TempDir private Path data;
   private double peakMib;
+  private String histogram = "";
 
   private record AddressRange(long start, long end) {}
 
@@ -122,10 +123,18 @@ class SoakScenario {
         // The collector resizes the heap at any time, so its resident size shows no trend.
         new Gauge("native MiB", MEDIAN, 5, () -> residentMibOutside(heap, node)),
         new Gauge("pg MiB", MEDIAN, 15, () -> postgresMib(node)),
+        // Any burst can fill the pool of idle block buffers, which is a fifth of the live heap.
         new Gauge(
-            new ResourceSeries("heap MiB", MEDIAN, 5),
+            new ResourceSeries("heap MiB", MEDIAN, 25),
             SAMPLES_PER_HEAP_SAMPLE,
-            () -> liveHeapBytes(node) / MIB),
+            () -> {
+              histogram = node.jcmd("GC.class_histogram");
+              return liveHeapBytes(_ -> true) / MIB;
+            }),
+        new Gauge(
+            new ResourceSeries("objects MiB", MEDIAN, 5),
+            SAMPLES_PER_HEAP_SAMPLE,
+            () -> liveHeapBytes(type -> !type.equals("[B")) / MIB),
         new Gauge("files", MEDIAN, 5, node::descriptors),
         new Gauge("threads", MEDIAN, 5, () -> readProc(node.jvm(), "status", "Threads")),
         new Gauge(
@@ -195,12 +204,12 @@ class SoakScenario {
 
   /// The histogram counts within the pause of its collection, so it includes no new garbage. It
   /// lists the gaps that the collector did not close as filler objects.
-  private static long liveHeapBytes(RunningNode node) throws Exception {
-    return node.jcmd("GC.class_histogram")
+  private long liveHeapBytes(Predicate<String> types) {
+    return histogram
         .lines()
         .map(line -> line.strip().split(" +", -1))
         .filter(columns -> columns.length > 3 && columns[0].matches("\\d+:"))
-        .filter(columns -> !columns[3].contains("jdk.internal.vm.Filler"))
+        .filter(columns -> !columns[3].contains("jdk.internal.vm.Filler") && types.test(columns[3]))
         .mapToLong(columns -> Long.parseLong(columns[2]))
         .sum();
   }
