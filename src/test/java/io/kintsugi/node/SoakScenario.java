@@ -123,7 +123,7 @@ class SoakScenario {
         // The collector resizes the heap at any time, so its resident size shows no trend.
         new Gauge("native MiB", MEDIAN, 5, () -> residentMibOutside(heap, node)),
         new Gauge("pg MiB", MEDIAN, 15, () -> postgresMib(node)),
-        // Any burst can fill the pool of idle block buffers, which is a fifth of the live heap.
+        // Bursts fill the buffer pools in steps, and each Raft log keeps its open segment.
         new Gauge(
             new ResourceSeries("heap MiB", MEDIAN, 25),
             SAMPLES_PER_HEAP_SAMPLE,
