@@ -32,6 +32,7 @@ import java.util.function.IntFunction;
 import org.apache.sshd.common.SshConstants;
 import org.apache.sshd.common.config.keys.PublicKeyEntry;
 import org.apache.sshd.common.keyprovider.KeyPairProvider;
+import org.apache.sshd.common.session.Session;
 import org.apache.sshd.common.util.buffer.Buffer;
 import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
 import org.apache.sshd.server.SshServer;
@@ -294,9 +295,7 @@ class HostileSftpServerTest {
   void closesSessionOfServerThatDoesNotReadReplies() throws Exception {
     driver.remove("x");
     var session = server.getActiveSessions().getFirst();
-    session.getIoSession().suspendRead();
-    // Completes the read that the server had already started.
-    driver.remove("x");
+    suspendReading(session);
     assertThatThrownBy(
             () -> {
               // The refusals quote the channel type, so they soon fill the socket buffers.
@@ -310,5 +309,22 @@ class HostileSftpServerTest {
               }
             })
         .isInstanceOf(IOException.class);
+  }
+
+  /// Suspends from within the handler of a reply, where the next read cannot have started yet.
+  private static void suspendReading(Session session) throws Exception {
+    var name = "keepalive@openssh.com";
+    var request = session.createBuffer(SshConstants.SSH_MSG_GLOBAL_REQUEST);
+    request.putString(name);
+    request.putBoolean(true);
+    var suspended = new CountDownLatch(1);
+    session.request(
+        request,
+        name,
+        (_, _) -> {
+          session.getIoSession().suspendRead();
+          suspended.countDown();
+        });
+    assertThat(suspended.await(30, TimeUnit.SECONDS)).isTrue();
   }
 }

@@ -426,7 +426,10 @@ final class ClusterClients implements AutoCloseable {
     stopped = true;
     await("clients stopping")
         .atMost(TIMEOUT)
-        .until(() -> threads.stream().noneMatch(Thread::isAlive));
+        .untilAsserted(() ->
+            assertThat(threads.stream().filter(Thread::isAlive).map(Thread::getStackTrace))
+                .as("stacks of running clients")
+                .isEmpty());
   }
 
   @Override

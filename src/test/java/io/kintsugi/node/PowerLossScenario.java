@@ -109,12 +109,18 @@ class PowerLossScenario {
   private void cutUnderLoad(PowerCutDisks disks, RunningNode node, Trigger trigger, Random random)
       throws Exception {
     var rest = node.rest();
-    if (trigger == Trigger.HEAL) {
-      damagedAttempts.addAll(ShardDamageInjector.inject(disks.data(), 4));
-      disks.syncAll();
-    }
+    var database = new NodeDatabase(disks.data());
+    Callable<Long> heals =
+        () -> Long.valueOf(database.query("SELECT completed FROM heal_count").getFirst());
+    long healsBefore = heals.call();
     try (var store = new NodeS3Client(node.s3Url());
         var threads = Executors.newCachedThreadPool()) {
+      if (trigger == Trigger.HEAL) {
+        // The clients may replace every other damaged object before the scan reaches it.
+        objects.put(store, "untouched", new Content(random.nextLong(), List.of(300_000)));
+        damagedAttempts.addAll(ShardDamageInjector.inject(disks.data(), 4));
+        disks.syncAll();
+      }
       var clients = new ArrayList<Future<?>>();
       for (int client = 0; client < CLIENTS; client++) {
         var prefix = "client-" + client + "/";
@@ -129,12 +135,8 @@ class PowerLossScenario {
         switch (trigger) {
           case WRITE -> {}
           case HEAL -> {
-            var database = new NodeDatabase(disks.data());
-            Callable<Long> heals =
-                () -> Long.valueOf(database.query("SELECT completed FROM heal_count").getFirst());
-            long before = heals.call();
             rest.startScan("Deep");
-            awaitCondition("a heal", () -> heals.call() > before);
+            awaitCondition("a heal", () -> heals.call() > healsBefore);
           }
           case COLLECTION -> collectUntilIncreased(rest, "collected_files");
           case COMPACTION -> collectUntilIncreased(rest, "compacted_records");

@@ -22,12 +22,13 @@ final class ShardDamageInjector {
                        replace(attempt_id::text, '-', ''), l.at_offset + length / 2, container)
         FROM location l JOIN segment s USING (write_id)
        WHERE s.live AND shard_index = 0 AND state = 'landed' AND container IS %s
-       ORDER BY random() LIMIT %d
+       ORDER BY s.created = (SELECT max(created) FROM segment) DESC, random() LIMIT %d
       """;
 
   private ShardDamageInjector() {}
 
-  /// Deletes up to `count` shard files, and corrupts as many files and as many packed shards.
+  /// Deletes up to `count` shard files, and corrupts as many files and as many packed shards. The
+  /// newest segment is always among them.
   ///
   /// @return the attempt ids of the damaged shards
   static List<WriteId> inject(Path data, int count) throws IOException, SQLException {
