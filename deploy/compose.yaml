@@ -20,9 +20,9 @@ services:
       # owned by uid 10001: /mnt/a/kintsugi:/mnt/a
       # To see disks that are mounted after the container has started, bind their parent instead:
       # /mnt:/mnt:rslave
-      - a:/mnt/a
-      - b:/mnt/b
-      - c:/mnt/c
+      - disk-a:/mnt/a
+      - disk-b:/mnt/b
+      - disk-c:/mnt/c
     read_only: true
     tmpfs:
       # The OpenSSL library is unpacked here and must be executable.
@@ -37,6 +37,6 @@ services:
 
 volumes:
   data:
-  a:
-  b:
-  c:
+  disk-a:
+  disk-b:
+  disk-c:

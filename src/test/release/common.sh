@@ -117,6 +117,11 @@ await_ready() {
   await "the node of $machine" http "${KINTSUGI_URL:-https://localhost:9000}/readyz"
 }
 
+# The test must define the function kintsugi.
+all_nodes_up() {
+  [ "$(kintsugi nodes | grep -c '4/4 up')" = 3 ]
+}
+
 write_object() {
   s3 photos --request PUT
   s3 photos/object --upload-file "$scratch/object"

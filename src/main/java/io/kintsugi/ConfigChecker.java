@@ -12,6 +12,7 @@ import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.DatabaseChecker;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.embedded.PgBinaries;
@@ -50,6 +51,32 @@ final class ConfigChecker {
     long errors = findings.stream().filter(CheckFinding::isError).count();
     out.println(errors == 0 ? "configuration is valid" : "errors found: " + errors);
     return errors == 0;
+  }
+
+  /// Throws if a new single node can write to none of its disks, since it could not journal its
+  /// first settings. A disk that hangs is waited for later.
+  static void requireUsableDiskAtFirstStart(NodeConfig config) {
+    if (config.cluster() != null || DataDirectoryLock.hasBeenUsed(config.dataDir())) {
+      return;
+    }
+    var problems = new ArrayList<String>();
+    for (var origin : config.shardOrigins()) {
+      if (origin.kind() != OriginKind.LOCAL) {
+        return;
+      }
+      var directory = Path.of(origin.settings().getOrDefault("path", ""));
+      var problem =
+          new MountProbe<>(() -> findWriteProblem(directory))
+              .await(PROBE_TIMEOUT)
+              .orElse(Optional.empty());
+      if (problem.isEmpty()) {
+        return;
+      }
+      problems.add("\n  " + origin.id() + ": " + problem.get());
+    }
+    if (!problems.isEmpty()) {
+      throw new StartupException("Cannot use any of the disks:" + String.join("", problems));
+    }
   }
 
   private static List<CheckFinding> checkRemote(NodeConfig config) {

@@ -11,6 +11,7 @@ import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.kintsugi.sql.DataDirectoryLock;
 import io.vertx.core.Promise;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -74,6 +75,8 @@ public final class Main {
       }
       var config = StartupPrerequisites.resolveConfig(() -> options.resolve(System.getenv()));
       config.requireDisks();
+      DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
+      ConfigChecker.requireUsableDiskAtFirstStart(config);
       exitWithParent(System.getenv());
       serve(options, config, commandLine);
       return 0;

@@ -162,9 +162,7 @@ public final class AdminApiClient {
     } catch (ConnectException e) {
       throw new CliException(
           "NO_NODE",
-          "cannot connect to "
-              + base
-              + "; start a node with 'bin/kintsugi dev', or set --url or KINTSUGI_URL",
+          "cannot connect to " + base + "; start the node, or set --url or KINTSUGI_URL",
           e);
     } catch (SSLException e) {
       throw new CliException(
@@ -174,7 +172,11 @@ public final class AdminApiClient {
               + " --ca-file or KINTSUGI_CA_FILE",
           e);
     } catch (IOException e) {
-      throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage(), e);
+      var hint =
+          "http".equals(request.uri().getScheme())
+              ? "; if the node uses TLS, as 'serve' does, set --url or KINTSUGI_URL to https://..."
+              : "";
+      throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage() + hint, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);

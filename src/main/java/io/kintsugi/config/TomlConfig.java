@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.dataformat.toml.TomlMapper;
 import io.kintsugi.contract.origin.OriginKind;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -212,10 +213,10 @@ record TomlConfig(
       TomlMapper.builder().enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
 
   /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
-  /// exists.
+  /// exists. After `sudo -u`, the working directory is often closed, which counts as no file.
   static TomlConfig load(@Nullable String flag, Map<String, String> env) {
     var file = locate(flag, env);
-    return file.equals(DEFAULT_FILE) && Files.notExists(file) ? EMPTY : read(file);
+    return file.equals(DEFAULT_FILE) && !Files.exists(file) ? EMPTY : read(file);
   }
 
   static Path locate(@Nullable String flag, Map<String, String> env) {
@@ -287,6 +288,8 @@ record TomlConfig(
       return Files.readString(file);
     } catch (NoSuchFileException e) {
       throw new StartupException("Configuration file not found: " + file, e);
+    } catch (AccessDeniedException e) {
+      throw new StartupException("Cannot read " + file + ": permission denied", e);
     } catch (IOException e) {
       throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
     }

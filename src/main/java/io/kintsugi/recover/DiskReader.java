@@ -41,7 +41,7 @@ final class DiskReader {
     } catch (NoSuchFileException _) {
       return new Content.Unusable(describeMissingMarker(root));
     } catch (AccessDeniedException _) {
-      return new Content.Unusable("cannot be read by user " + System.getProperty("user.name"));
+      return new Content.Forbidden();
     } catch (IOException e) {
       return new Content.Unusable("cannot be read (" + e.getMessage() + ")");
     }

@@ -33,7 +33,7 @@ record DiskSurvey(List<Disk> disks) {
       return switch (content) {
         case Content.Verified(var marker, _) -> marker;
         case Content.OtherKey(var marker) -> marker;
-        case Content.Unusable _ -> null;
+        case Content.Unusable _, Content.Forbidden _ -> null;
       };
     }
   }
@@ -48,6 +48,9 @@ record DiskSurvey(List<Disk> disks) {
     ///
     /// @param problem completes a sentence that begins with the path
     record Unusable(String problem) implements Content {}
+
+    /// A directory that this user may not read. It is not lost, so it must not be left out.
+    record Forbidden() implements Content {}
   }
 
   DiskSurvey {
@@ -58,7 +61,8 @@ record DiskSurvey(List<Disk> disks) {
   ///
   /// @param keySource where the key came from
   Optional<String> findProblem(String keySource) {
-    return findSecondStore()
+    return findForbiddenDisks()
+        .or(this::findSecondStore)
         .or(() -> findWrongKey(keySource))
         .or(this::findCluster)
         .or(this::findUnusableArgument)
@@ -116,6 +120,21 @@ record DiskSurvey(List<Disk> disks) {
         : Optional.of(
             "the disks belong to a cluster of the nodes %s. %s"
                 .formatted(String.join(", ", nodes), CLUSTER_ADVICE));
+  }
+
+  /// A reinstalled system may have given the user another id.
+  private Optional<String> findForbiddenDisks() {
+    var paths =
+        disks.stream()
+            .filter(disk -> disk.content() instanceof Content.Forbidden)
+            .map(Disk::path)
+            .collect(Collectors.joining(" "));
+    var user = System.getProperty("user.name");
+    return paths.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            "User %s cannot read all disks. As root, run: chown -R %s: %s"
+                .formatted(user, user, paths));
   }
 
   /// A configuration file may still list a lost disk, which then only counts as missing.
@@ -199,6 +218,7 @@ record DiskSurvey(List<Disk> disks) {
               + (isRemoved(disk) ? ", which was removed from the pool" : "");
       case Content.OtherKey _ -> "has a marker that the cluster key does not verify";
       case Content.Unusable(var problem) -> problem;
+      case Content.Forbidden _ -> "cannot be read";
     };
   }
 

@@ -6,6 +6,7 @@ import io.kintsugi.config.NodeCommands;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.RecoverOptions;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.kintsugi.sql.DataDirectoryLock;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.OutputStream;
@@ -38,6 +39,7 @@ public final class RecoverCommand {
       }
       RecoverOptions options = parser.getCommand();
       var config = options.resolve(env);
+      DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
       var input = RecoveryInput.check(options, parsed, config, env);
       configureLogging(config);
       return new NodeRecovery(input, new TerminalSafePrintStream(out), safeErr).run();

@@ -6,6 +6,7 @@ import io.kintsugi.common.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
@@ -31,6 +32,33 @@ public final class DataDirectoryLock implements AutoCloseable {
     this.channel = channel;
   }
 
+  /// Returns whether a node has ever been started on the directory.
+  public static boolean hasBeenUsed(Path dataDir) {
+    return Files.exists(dataDir.resolve(LOCK_FILE));
+  }
+
+  /// Refuses to let root work in another user's data directory. It would leave files there and on
+  /// the disks that the user's node cannot read. A directory that root has used before is its own.
+  ///
+  /// @throws DatabaseSetupException with FILE_ERROR
+  public static void requireOwnerIfRoot(Path dataDir, String user) {
+    if (!user.equals("root") || !Files.exists(dataDir)) {
+      return;
+    }
+    String owner;
+    try {
+      owner = Files.getOwner(hasBeenUsed(dataDir) ? dataDir.resolve(LOCK_FILE) : dataDir).getName();
+    } catch (IOException failure) {
+      throw cannotLock(dataDir, failure);
+    }
+    if (!owner.equals(user)) {
+      throw new DatabaseSetupException(
+          DatabaseSetupException.Code.FILE_ERROR,
+          "Data directory " + dataDir + " belongs to user " + owner + ", not to root",
+          "Run this command as that user: sudo -u " + owner + " kintsugi ...");
+    }
+  }
+
   /// Acquires the lock, creating the directory if needed. Fails immediately with DATA_IN_USE if the
   /// lock is held.
   public static DataDirectoryLock acquire(Path dataDir) {
@@ -47,19 +75,25 @@ public final class DataDirectoryLock implements AutoCloseable {
         throw failure;
       }
     } catch (IOException failure) {
-      if (DISK_FULL.matcher(String.valueOf(failure.getMessage())).find()) {
-        throw new DatabaseSetupException(
-            DatabaseSetupException.Code.FILE_ERROR,
-            "The disk of data directory " + dataDir + " is full",
-            "Free some space and start again. Do not delete anything in postgres/data.",
-            failure);
-      }
-      throw new DatabaseSetupException(
-          DatabaseSetupException.Code.FILE_ERROR,
-          "Cannot lock data directory " + dataDir + ": " + failure.getMessage(),
-          "Check that it is writable and that its file system supports file locks.",
-          failure);
+      throw cannotLock(dataDir, failure);
     }
+  }
+
+  private static DatabaseSetupException cannotLock(Path dataDir, IOException failure) {
+    var message = "Cannot lock data directory " + dataDir + ": " + failure.getMessage();
+    var hint = "Check that it is writable and that its file system supports file locks.";
+    if (DISK_FULL.matcher(String.valueOf(failure.getMessage())).find()) {
+      message = "The disk of data directory " + dataDir + " is full";
+      hint = "Free some space and start again. Do not delete anything in postgres/data.";
+    } else if (failure instanceof AccessDeniedException) {
+      message += ": permission denied";
+      hint =
+          "The directory, the disks and their contents must belong to user "
+              + System.getProperty("user.name")
+              + ". Use chown -R.";
+    }
+    return new DatabaseSetupException(
+        DatabaseSetupException.Code.FILE_ERROR, message, hint, failure);
   }
 
   @Override

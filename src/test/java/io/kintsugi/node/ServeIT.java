@@ -157,6 +157,14 @@ class ServeIT {
   }
 
   @Test
+  @Order(1)
+  void cliSuggestsHttpsWhenItIsSentToTheTlsPortInPlainText() throws Exception {
+    var url = server.printed("http").replace("https:", "http:");
+
+    assertThat(release.run(Map.of(), "status", "--url", url).output()).contains("uses TLS");
+  }
+
+  @Test
   @Order(2)
   void resticBacksUpOverHttpsWithAKeyLimitedToOneBucket() throws Exception {
     cli("buckets", "add", "backups");
@@ -390,6 +398,11 @@ class ServeIT {
     var noDisks = release.run(Map.of(), "serve", "--data", "data");
     assertThat(noDisks.exitCode()).isEqualTo(1);
     assertThat(noDisks.output()).contains("No disks are configured");
+
+    var closedDisks = release.run(Map.of(), "serve", "--data", "unused", "/usr/a", "/usr/b");
+    assertThat(closedDisks.exitCode()).isEqualTo(1);
+    assertThat(closedDisks.output()).contains("usr-b: /usr is not a directory that user");
+    assertThat(directory.resolve("unused")).doesNotExist();
 
     var otherKey = "ab".repeat(32);
     var result =

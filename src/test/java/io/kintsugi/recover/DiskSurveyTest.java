@@ -65,6 +65,14 @@ class DiskSurveyTest {
   }
 
   @Test
+  void diskOfAnotherUserIsNotTakenForLost() {
+    var forbidden = new Disk("/b", false, new Content.Forbidden());
+    var survey = new DiskSurvey(List.of(forbidden, disk("/a", "a", OLD, pool(9, OLD))));
+
+    assertThat(survey.findProblem("key").orElseThrow()).containsPattern("chown -R \\S+: /b$");
+  }
+
+  @Test
   void lostDiskInTheConfigurationFileOnlyCountsAsMissing() {
     var lost = new Disk("/b", false, new Content.Unusable("is empty"));
 

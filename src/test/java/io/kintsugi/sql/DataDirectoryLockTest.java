@@ -27,6 +27,22 @@ class DataDirectoryLockTest {
   }
 
   @Test
+  void rootMayNotUseTheDirectoryOfAnotherUser() throws IOException {
+    DataDirectoryLock.acquire(data).close();
+    if (Files.getOwner(data).getName().equals("root")) {
+      DataDirectoryLock.requireOwnerIfRoot(data, "root");
+      Files.setAttribute(data, "unix:uid", 4711);
+      DataDirectoryLock.requireOwnerIfRoot(data, "root");
+      Files.setAttribute(data.resolve("node.lock"), "unix:uid", 4711);
+    }
+
+    assertThatThrownBy(() -> DataDirectoryLock.requireOwnerIfRoot(data, "root"))
+        .hasMessageContaining("sudo -u " + Files.getOwner(data).getName());
+    DataDirectoryLock.requireOwnerIfRoot(data, "another");
+    DataDirectoryLock.requireOwnerIfRoot(data.resolve("new"), "root");
+  }
+
+  @Test
   void reportsHolderProcessAndSucceedsAfterItExits() throws Exception {
     var java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     var holder =
