@@ -353,15 +353,18 @@ final class OperationsModel implements AutoCloseable {
         file.writeBytes("rot");
       }
     }
-    long before = countSetAsideDatabases();
+    // The node refuses to set a fourth database aside.
+    for (var earlier : listSetAsideDatabases()) {
+      discard(earlier);
+    }
     start();
-    eventually(() -> assertThat(countSetAsideDatabases()).isEqualTo(before + 1));
+    eventually(() -> assertThat(listSetAsideDatabases()).hasSize(1));
     awaitRebuilt();
   }
 
-  private long countSetAsideDatabases() throws IOException {
+  private List<Path> listSetAsideDatabases() throws IOException {
     try (var files = Files.list(node.data().resolve("postgres"))) {
-      return files.filter(file -> file.getFileName().toString().startsWith("set-aside-")).count();
+      return files.filter(file -> file.getFileName().toString().startsWith("set-aside-")).toList();
     }
   }
 
