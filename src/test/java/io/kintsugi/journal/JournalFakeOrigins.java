@@ -68,6 +68,13 @@ final class JournalFakeOrigins {
   /// The marker state of the origins that are up.
   volatile MarkerState marker = MarkerState.OURS;
 
+  /// Origins that are listed as down although they answer, as before their node's next heartbeat.
+  final Set<String> listedAsDown = ConcurrentHashMap.newKeySet();
+
+  /// How many more listings of its shards fail on each origin.
+  final Map<String, Integer> failingSearches = new ConcurrentHashMap<>();
+
+  final Set<String> searched = ConcurrentHashMap.newKeySet();
   final Map<String, InlineBytes> memberships = new ConcurrentHashMap<>();
   final Map<String, Integer> listings = new ConcurrentHashMap<>();
   final Map<String, Integer> appends = new ConcurrentHashMap<>();
@@ -161,20 +168,32 @@ final class JournalFakeOrigins {
           }
           return respond(id, new EmptyResponse());
         });
-    bus.handle(OriginContract.LIST_PARTITIONS.at(id), _ -> respond(id, new Partitions(List.of())));
+    bus.handle(
+        OriginContract.LIST_PARTITIONS.at(id),
+        _ -> {
+          if (failingSearches.merge(id, -1, Integer::sum) >= 0) {
+            throw KintsugiException.of(FailureCode.UNAVAILABLE, "busy");
+          }
+          searched.add(id);
+          return respond(id, new Partitions(List.of()));
+        });
     bus.handle(OriginContract.LIST_PACKS.at(id), _ -> respond(id, new Packs(List.of())));
   }
 
   private List<OriginState> states() {
     return directories.keySet().stream()
         .filter(id -> !removed.contains(id))
-        .map(this::state)
+        .map(id -> state(id, down.contains(id) || listedAsDown.contains(id)))
         .toList();
   }
 
   private OriginState state(String id) {
-    var health = down.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY;
-    boolean writable = !down.contains(id) && !full.contains(id);
+    return state(id, down.contains(id));
+  }
+
+  private OriginState state(String id, boolean isDown) {
+    var health = isDown ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY;
+    boolean writable = !isDown && !full.contains(id);
     return new OriginState(
             id,
             nonAppendable.contains(id) ? OriginKind.S3 : OriginKind.LOCAL,
@@ -182,8 +201,8 @@ final class JournalFakeOrigins {
             id,
             100,
             health,
-            down.contains(id) ? MarkerState.UNREADABLE : marker,
-            down.contains(id) ? null : incarnation(id),
+            isDown ? MarkerState.UNREADABLE : marker,
+            isDown ? null : incarnation(id),
             writable,
             1,
             1,

@@ -611,6 +611,42 @@ class JournalVerticleTest {
   }
 
   @Test
+  void rebuildSearchesOriginsWhoseListedStateIsOutdated() {
+    loseCatalogAfter(3);
+    start();
+    disks.listedAsDown.addAll(List.of("disk-7", "disk-8"));
+
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
+    assertThat(disks.searched).containsExactlyInAnyOrderElementsOf(allDisks());
+  }
+
+  @Test
+  void rebuildRepeatsAFailedSearch() {
+    startPool(3);
+    loseCatalog();
+    start();
+    disks.failingSearches.put("disk-1", 1);
+
+    assertThat(rebuild(new StartRebuild(false, false, false)).notAdopted()).isEmpty();
+    assertThat(disks.searched).contains("disk-1");
+  }
+
+  @Test
+  void rebuildStopsIfOriginsThatCouldHoldAWriteCannotBeSearched() {
+    startPool(3);
+    loseCatalog();
+    start();
+    disks.failingSearches.putAll(Map.of("disk-1", 100, "disk-2", 100));
+
+    assertThat(rebuild(new StartRebuild(false, false, false)).error())
+        .contains("disk-1", "disk-2", "--accept-gap");
+    var accepted = rebuild(new StartRebuild(false, true, false));
+    assertThat(accepted.error()).isNull();
+    assertThat(accepted.notAdopted())
+        .containsExactly("disk-1 was not searched: busy", "disk-2 was not searched: busy");
+  }
+
+  @Test
   void rebuildListsUnreachableOrigins() {
     loseCatalogAfter(3);
     disks.down.add(disks.withJournal().getFirst());

@@ -427,7 +427,8 @@ public final class CatalogRebuilder {
         .compose(_ -> {
           var finder = new UnjournaledVersionFinder(env, epoch, keys);
           enterPhase(RebuildPhase.IMPORTING, finder::progress);
-          return finder.adopt(adopted, notAdopted);
+          return finder.adopt(
+              inventory().inPlaceIds(clusterId), this::requireAccepted, adopted, notAdopted);
         })
         .compose(_ -> {
           enterPhase(RebuildPhase.FINISHING, () -> RebuildProgress.NONE);

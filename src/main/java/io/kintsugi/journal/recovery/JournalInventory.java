@@ -172,6 +172,15 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
                 && member.incarnation().equals(journal.markerIncarnation()));
   }
 
+  /// Returns the members of the newest membership that are [in place][#isInPlace].
+  Set<String> inPlaceIds(String clusterId) {
+    return newestMembership(clusterId).stream()
+        .flatMap(membership -> membership.members().stream())
+        .filter(this::isInPlace)
+        .map(PoolMembership.Member::id)
+        .collect(Collectors.toSet());
+  }
+
   List<RecordLocation> records(String clusterId) {
     return journalsOf(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
   }

@@ -5,6 +5,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -32,7 +33,8 @@ final class RecoveryFooterReader {
     this.keys = keys;
   }
 
-  /// Returns empty if the shard is incomplete, damaged, unreadable or from another cluster.
+  /// Returns empty if the shard is incomplete, damaged or from another cluster. Fails if its origin
+  /// does.
   Future<Optional<VerifiedShard>> read(StoredShard stored) {
     return env.bus()
         .request(
@@ -40,14 +42,19 @@ final class RecoveryFooterReader {
             new VerifyShard(
                 stored.name().path(), stored.incarnation(), VerifyDepth.DEEP, stored.packed()))
         .compose(finding ->
+            finding.status() == ShardStatus.UNREACHABLE
+                ? Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.UNAVAILABLE, "cannot read " + stored.name().path()))
+                : Future.succeededFuture(finding))
+        .compose(finding ->
             finding.status() == ShardStatus.HEALTHY && finding.sizeBytes() == stored.sizeBytes()
                 // The origin could answer the second read with the footer of another write.
                 ? readTail(stored)
                     .map(tail ->
                         decodeFooter(stored, tail)
                             .filter(shard -> shard.footerSha256().equals(finding.footerSha256())))
-                : Future.succeededFuture(Optional.<VerifiedShard>empty()))
-        .otherwise(_ -> Optional.empty());
+                : Future.succeededFuture(Optional.<VerifiedShard>empty()));
   }
 
   private Future<Buffer> readTail(StoredShard stored) {

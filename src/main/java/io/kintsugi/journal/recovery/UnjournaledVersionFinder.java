@@ -4,25 +4,34 @@ import io.kintsugi.contract.JournalContract.RebuildProgress;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.journal.recovery.RecoveryFooterReader.VerifiedShard;
 import io.kintsugi.journal.recovery.ShardNameLister.StoredShard;
+import io.kintsugi.journal.recovery.UnjournaledVersionValidator.ValidationResult;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,11 +44,16 @@ final class UnjournaledVersionFinder {
   private final RuntimeEnvironment env;
   private final long epoch;
   private final RecoveryFooterReader footerReader;
-  private final Map<String, List<StoredShard>> unknownWrites = new TreeMap<>();
+  private final Map<String, Set<StoredShard>> unknownWrites = new TreeMap<>();
   private final Map<String, List<VerifiedShard>> versions = new TreeMap<>();
+  private final Set<String> ownedIds = new LinkedHashSet<>();
+
+  /// The first error of each origin that should have answered.
+  private final Map<String, String> failures = new TreeMap<>();
+
   private int unfinished;
   private int searchedOrigins;
-  private int usableOrigins;
+  private int totalOrigins;
 
   UnjournaledVersionFinder(RuntimeEnvironment env, long epoch, KeyRing keys) {
     this.epoch = epoch;
@@ -47,24 +61,44 @@ final class UnjournaledVersionFinder {
     footerReader = new RecoveryFooterReader(env, keys);
   }
 
-  Future<Void> adopt(List<String> adopted, List<String> rejected) {
+  /// Searches the origins, and then adopts what it has found.
+  ///
+  /// @param readableIds the origins whose journals have just been read, which must be searched too
+  /// @param onRisk called before anything is adopted if a write may be missing because some of
+  ///   these origins failed; may throw
+  Future<Void> adopt(
+      Set<String> readableIds,
+      Consumer<String> onRisk,
+      List<String> adopted,
+      List<String> rejected) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {
-          var usable =
-              list.origins().stream().filter(UnjournaledVersionFinder::hasValidMarker).toList();
-          var ids = usable.stream().map(OriginState::id).toList();
-          usableOrigins = usable.size();
+          var ids = list.origins().stream().map(OriginState::id).toList();
+          totalOrigins = ids.size();
           return SequentialFutures.forEach(
-                  usable, origin -> searchOrigin(origin).onComplete(_ -> searchedOrigins++))
-              .compose(_ ->
-                  SequentialFutures.forEach(List.copyOf(unknownWrites.values()), this::verifyWrite))
-              .compose(_ -> dropRestoredVersions())
-              .compose(_ ->
-                  SequentialFutures.forEach(
-                      versionsByAge(), shards -> validateAndAdopt(shards, ids, adopted, rejected)));
+              ids,
+              id -> searchOrigin(id, readableIds.contains(id)).onComplete(_ -> searchedOrigins++));
+        })
+        .compose(
+            _ -> SequentialFutures.forEach(List.copyOf(unknownWrites.values()), this::verifyWrite))
+        .compose(_ -> dropRestoredVersions())
+        .compose(_ -> {
+          var results =
+              versionsByAge().stream()
+                  .map(
+                      shards -> UnjournaledVersionValidator.validate(shards, List.copyOf(ownedIds)))
+                  .toList();
+          boolean incomplete =
+              unfinished > 0 || results.stream().anyMatch(result -> result.version() == null);
+          // Several origins could hold all shards of a write.
+          if (failures.size() > (incomplete ? 0 : 1)) {
+            onRisk.accept("the latest writes may be on origins that failed: " + failures);
+          }
+          return SequentialFutures.forEach(results, result -> adopt(result, adopted, rejected));
         })
         .onSuccess(_ -> {
+          failures.forEach((id, reason) -> rejected.add(id + " was not searched: " + reason));
           if (unfinished > 0) {
             rejected.add(unfinished + " incomplete writes");
           }
@@ -72,32 +106,53 @@ final class UnjournaledVersionFinder {
   }
 
   RebuildProgress progress() {
-    return new RebuildProgress(searchedOrigins, usableOrigins);
+    return new RebuildProgress(searchedOrigins, totalOrigins);
   }
 
-  private static boolean hasValidMarker(OriginState origin) {
-    return origin.owned() && origin.incarnation() != null;
+  /// Asks the origin itself for its state. The listed state of another node's origin is as old as
+  /// that node's last heartbeat, which may be from before the catalog knew the origin's marker.
+  private Future<?> searchOrigin(String id, boolean readable) {
+    return RetryPolicy.run(
+            env,
+            readable ? RetryPolicy.DELAYS : List.of(),
+            () ->
+                env.bus()
+                    .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
+                    .compose(origin -> searchShards(id, requireIncarnation(origin))))
+        .otherwise(cause -> {
+          if (readable || ownedIds.contains(id)) {
+            recordFailure(id, cause);
+          }
+          return null;
+        });
   }
 
-  private Future<?> searchOrigin(OriginState origin) {
-    var incarnation = Objects.requireNonNull(origin.incarnation(), "incarnation");
+  private static String requireIncarnation(OriginState origin) {
+    var incarnation = origin.incarnation();
+    if (!origin.owned() || incarnation == null) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "its marker cannot be verified");
+    }
+    return incarnation;
+  }
+
+  private Future<Void> searchShards(String id, String incarnation) {
+    ownedIds.add(id);
     return env.bus()
-        .request(OriginContract.LIST_PARTITIONS.at(origin.id()), new ListPartitions(incarnation))
+        .request(OriginContract.LIST_PARTITIONS.at(id), new ListPartitions(incarnation))
         .compose(partitions ->
             SequentialFutures.forEach(
                 partitions.partitions(),
                 partition ->
-                    ShardNameLister.list(env, origin.id(), incarnation, partition)
+                    ShardNameLister.list(env, id, incarnation, partition)
                         .compose(this::collectUnknown)))
-        .compose(
-            _ -> new UnindexedPackScanner(env, origin.id(), incarnation).run(this::collectUnknown))
-        .recover(cause -> {
-          LOG.warn(
-              "Failed to search for unjournaled versions origin={} error={}",
-              origin.id(),
-              KintsugiException.from(cause).text());
-          return Future.succeededFuture();
-        });
+        .compose(_ -> new UnindexedPackScanner(env, id, incarnation).run(this::collectUnknown));
+  }
+
+  private void recordFailure(String originId, Throwable cause) {
+    var reason = KintsugiException.from(cause).text();
+    if (failures.putIfAbsent(originId, reason) == null) {
+      LOG.warn("Failed to search for unjournaled versions origin={} error={}", originId, reason);
+    }
   }
 
   private Future<?> collectUnknown(List<StoredShard> copies) {
@@ -113,7 +168,7 @@ final class UnjournaledVersionFinder {
                   for (var copy : copies) {
                     var id = copy.name().writeId().toString();
                     if (unknownIds.contains(id)) {
-                      unknownWrites.computeIfAbsent(id, _ -> new ArrayList<>()).add(copy);
+                      unknownWrites.computeIfAbsent(id, _ -> new LinkedHashSet<>()).add(copy);
                     }
                   }
                 }));
@@ -158,11 +213,11 @@ final class UnjournaledVersionFinder {
     return shards.getFirst().manifest().draft();
   }
 
-  private Future<?> verifyWrite(List<StoredShard> copies) {
+  private Future<?> verifyWrite(Set<StoredShard> copies) {
     var intact = new ArrayList<VerifiedShard>();
     return SequentialFutures.forEach(
-            copies,
-            copy -> footerReader.read(copy).onSuccess(found -> found.ifPresent(intact::add)))
+            List.copyOf(copies),
+            copy -> readFooter(copy).onSuccess(found -> found.ifPresent(intact::add)))
         .onSuccess(_ -> {
           if (intact.isEmpty()) {
             unfinished++;
@@ -174,12 +229,18 @@ final class UnjournaledVersionFinder {
         });
   }
 
-  private Future<?> validateAndAdopt(
-      List<VerifiedShard> shards,
-      List<String> origins,
-      List<String> adopted,
-      List<String> rejected) {
-    var result = UnjournaledVersionValidator.validate(shards, origins);
+  private Future<Optional<VerifiedShard>> readFooter(StoredShard copy) {
+    var delays = failures.containsKey(copy.originId()) ? List.<Duration>of() : RetryPolicy.DELAYS;
+    return RetryPolicy.run(env, delays, () -> footerReader.read(copy))
+        .otherwise(cause -> {
+          if (RetryPolicy.isRetryable(KintsugiException.from(cause))) {
+            recordFailure(copy.originId(), cause);
+          }
+          return Optional.empty();
+        });
+  }
+
+  private Future<?> adopt(ValidationResult result, List<String> adopted, List<String> rejected) {
     var version = result.version();
     if (version == null) {
       rejected.add(String.valueOf(result.rejection()));
