@@ -29,6 +29,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ClosePacks;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -889,6 +890,9 @@ public final class KintsugiNode {
         membership.deregister();
       }
       if (deployment.name().equals("journal") && !offline) {
+        if (selected.test("origin")) {
+          closePacks();
+        }
         flushJournal();
       }
       try {
@@ -903,6 +907,26 @@ public final class KintsugiNode {
     return databaseReplacer == null
         ? List.of()
         : databaseReplacer.repairedStates().stream().map(Enum::name).toList();
+  }
+
+  /// Closing the write session of a pack is a change, and the origins stop only after the journal.
+  private void closePacks() {
+    try {
+      bus()
+          .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+          .compose(list ->
+              Future.join(
+                  list.origins().stream()
+                      .filter(origin -> config.node().equals(origin.node()))
+                      .map(origin ->
+                          bus()
+                              .request(
+                                  OriginContract.CLOSE_PACKS.at(origin.id()), new ClosePacks()))
+                      .toList()))
+          .await(JOURNAL_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.debug("Some packs are closed only when their origins stop", e);
+    }
   }
 
   /// Journals what the other verticles have committed while stopping. Otherwise this database would

@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import static io.kintsugi.contract.origin.OriginContract.CLOSE_PACKS;
 import static io.kintsugi.contract.origin.OriginContract.LIST_PACKED_SHARDS;
 import static io.kintsugi.contract.origin.OriginContract.LIST_PACKS;
 import static io.kintsugi.contract.origin.OriginContract.LIST_PARTITIONS;
@@ -190,6 +191,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
     bus.handle(LIST_PARTITIONS.at(id), request -> listPartitions(origin, request.incarnation()));
+    bus.handle(CLOSE_PACKS.at(id), _ -> packs.close().map(new EmptyResponse()));
     bus.handle(LIST_PACKS.at(id), request -> listWithRetry(origin, () -> packs.list(request)));
     bus.handle(LIST_PACKED_SHARDS.at(id), request -> PackRecordLister.list(origin, request));
     bus.handle(VERIFY_RECORDS.at(id), request -> PackVerifier.verify(origin, request));

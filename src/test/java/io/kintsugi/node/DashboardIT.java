@@ -149,6 +149,7 @@ class DashboardIT extends DashboardFixture {
     browser.driver().findElement(By.cssSelector("#uploads .btn-close")).click();
     browser.click(name);
     browser.awaitText("h1", name);
+    browser.awaitText("#download", "Download");
 
     // Navigating to the content, as a link in an e-mail would, must download it.
     var path = PHOTOS + "/content?key=" + URLEncoder.encode(name, UTF_8);

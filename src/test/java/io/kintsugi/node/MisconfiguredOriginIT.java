@@ -191,6 +191,8 @@ class MisconfiguredOriginIT {
           traffic.await(READS, WRITES);
           traffic.endPhase("the right secret again");
           assertThat(restoredServer.isAlive()).isTrue();
+          // While clients write, some shards are always waiting for their upload.
+          traffic.close();
           assertThat(node.rest().deepScanIssues()).isEmpty();
         }
       }

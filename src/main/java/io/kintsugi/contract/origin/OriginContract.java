@@ -94,6 +94,10 @@ public final class OriginContract {
   public static final RpcMethod<ListPacks, Packs> LIST_PACKS =
       new RpcMethod<>("origin.call.list-packs.v1", ListPacks.class, Packs.class);
 
+  /// Stops accepting packed shards and closes their write session, as a stop of the origin does.
+  public static final RpcMethod<ClosePacks, EmptyResponse> CLOSE_PACKS =
+      new RpcMethod<>("origin.call.close-packs.v1", ClosePacks.class, EmptyResponse.class);
+
   /// Lists one page of the shards in a pack. Only headers are checked, so a listed shard may still
   /// be corrupt.
   public static final RpcMethod<ListPackedShards, PackedShards> LIST_PACKED_SHARDS =
@@ -641,6 +645,8 @@ public final class OriginContract {
   ///
   /// @param download whether it reads from the origin, and so uses its budget; null means false
   public record AcquireBandwidth(long bytes, @Nullable Boolean download) {}
+
+  public record ClosePacks() {}
 
   public record ListPacks(String incarnation) {}
 

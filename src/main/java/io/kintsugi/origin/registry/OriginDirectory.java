@@ -718,14 +718,18 @@ public final class OriginDirectory {
             new ClaimOrigins(env.node(), formerName, reports, ttl.toMillis()));
   }
 
-  /// Lets this node's reports expire now, so that the other nodes stop using its disks.
+  /// Lets this node's reports expire now, so that the other nodes stop using its disks, and so that
+  /// it can start under another name at once.
   public Future<?> stop() {
-    boolean announce = started && clustered;
     stopped = true;
-    return announce
+    return started
         ? runningHeartbeat
             .transform(_ -> claim(Duration.ZERO))
-            .onSuccess(_ -> notifyPeers(false))
+            .onSuccess(_ -> {
+              if (clustered) {
+                notifyPeers(false);
+              }
+            })
             .timeout(STOP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
             .otherwiseEmpty()
         : Future.succeededFuture();
