@@ -170,9 +170,11 @@ class OriginDirectoryTest {
     fixture.stop(first);
     fixture.catalogEmpty = false;
     fixture.with("clustered", true).with("node", "renamed");
-    assertThatThrownBy(fixture::start).hasMessageContaining("belongs to node a");
+    var afterStop = Map.copyOf(fixture.originDirectory.owners);
     fixture.originDirectory.owners.replaceAll(
-        (_, owner) -> new OriginOwner(owner.node(), owner.report(), 0));
+        (_, owner) -> new OriginOwner(owner.node(), owner.report(), 8_000));
+    assertThatThrownBy(fixture::start).hasMessageContaining("belongs to node a");
+    fixture.originDirectory.owners.putAll(afterStop);
 
     fixture.start();
 
