@@ -68,6 +68,10 @@ final class DatabaseOutageNotifier {
   /// How many evaluations the evaluator is given to report a fence, if it knows the channels.
   private static final int EVALUATOR_HEAD_START = 4;
 
+  /// How much later than a probe the evaluator may see a fence: one poll and one sample of the
+  /// metrics.
+  private static final Duration METRIC_DELAY = Duration.ofSeconds(15);
+
   /// The evaluator's firing alert for a rule, and the channels that it has told.
   private record Reported(@Nullable Alert alert, List<String> channels) {
     static final Reported NONE = new Reported(null, List.of());
@@ -123,7 +127,7 @@ final class DatabaseOutageNotifier {
     this.file = file;
     this.isEvaluator = isEvaluator;
     interval = Collections.min(List.of(config.evaluationInterval(), MAX_PROBE_INTERVAL));
-    headStart = config.evaluationInterval().multipliedBy(EVALUATOR_HEAD_START);
+    headStart = config.evaluationInterval().multipliedBy(EVALUATOR_HEAD_START).plus(METRIC_DELAY);
   }
 
   /// @param cached what the last run has left, if anything

@@ -90,6 +90,7 @@ class AlertVerticleIT {
   private final List<Alert> events = new CopyOnWriteArrayList<>();
   private final AtomicReference<CatalogFenceStub> catalog = new AtomicReference<>();
   private volatile double originUp = 1;
+  private volatile double catalogFenced;
   private volatile boolean metricsDown;
   private volatile List<VerticleState> verticles = List.of();
   private String deployment = "";
@@ -136,7 +137,7 @@ class AlertVerticleIT {
     }
     var series =
         Map.of(
-            "catalog_fenced", List.of(new SeriesValue(Map.of(), 0, false)),
+            "catalog_fenced", List.of(new SeriesValue(Map.of(), catalogFenced, false)),
             "origin_up", List.of(new SeriesValue(Map.of("origin", "disk-1"), originUp, false)),
             "service_up", List.of(new SeriesValue(Map.of("service", "metrics"), 1, false)));
     return Future.succeededFuture(
@@ -462,6 +463,17 @@ class AlertVerticleIT {
     updateRule("{'name':'CatalogFenced','forMillis':0}");
     // The fake metrics do not show the fence.
     setFence(FenceCode.BEHIND);
+    webhook.awaitAccepted(FENCED);
+  }
+
+  @Test
+  void fenceIsNotifiedOnceIfItsMetricIsSampledLate() {
+    updateRule("{'name':'CatalogFenced','forMillis':0}");
+    setFence(FenceCode.BEHIND);
+    int sampled = evaluations.get() + 20;
+    await().atMost(TIMEOUT).until(() -> evaluations.get() >= sampled);
+    catalogFenced = 1;
+    settle();
     webhook.awaitAccepted(FENCED);
   }
 
