@@ -160,27 +160,30 @@ public final class PoolMembershipStore {
   public Future<Void> publish(PoolMembership membership, long minSeq, Consumer<String> onError) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list ->
-            Future.all(
-                list.origins().stream()
-                    .filter(origin -> origin.online() && !origin.stalled())
-                    .filter(origin -> !origin.billsRequests() || !isRefusing(origin))
-                    .map(origin ->
-                        enqueue(membership, minSeq, origin)
-                            .otherwise(cause -> {
-                              LOG.debug(
-                                  "Membership file not written origin={}", origin.id(), cause);
-                              refusingUntil.put(
-                                  origin.id(), env.monotonicNow().plus(BILLED_RECHECK_INTERVAL));
-                              if (origin.writable()) {
-                                onError.accept(
-                                    "Cannot write the membership file on %s: %s"
-                                        .formatted(
-                                            origin.id(), KintsugiException.from(cause).text()));
-                              }
-                              return new EmptyResponse();
-                            }))
-                    .toList()))
+        .compose(list -> publish(membership, minSeq, list.origins(), onError));
+  }
+
+  /// Does the same for a caller that has newer states of the origins than their list.
+  public Future<Void> publish(
+      PoolMembership membership, long minSeq, List<OriginState> origins, Consumer<String> onError) {
+    return Future.all(
+            origins.stream()
+                .filter(origin -> origin.online() && !origin.stalled())
+                .filter(origin -> !origin.billsRequests() || !isRefusing(origin))
+                .map(origin ->
+                    enqueue(membership, minSeq, origin)
+                        .otherwise(cause -> {
+                          LOG.debug("Membership file not written origin={}", origin.id(), cause);
+                          refusingUntil.put(
+                              origin.id(), env.monotonicNow().plus(BILLED_RECHECK_INTERVAL));
+                          if (origin.writable()) {
+                            onError.accept(
+                                "Cannot write the membership file on %s: %s"
+                                    .formatted(origin.id(), KintsugiException.from(cause).text()));
+                          }
+                          return new EmptyResponse();
+                        }))
+                .toList())
         .mapEmpty();
   }
 

@@ -1148,6 +1148,23 @@ class JournalVerticleTest {
     assertThat(view().state()).isEqualTo(FenceCode.READY);
   }
 
+  @Test
+  void acceptedGapResetsMembershipOnOriginsWhoseListedStateIsOutdated() {
+    startPool(5);
+    stop();
+    catalog.rollBackTo(2);
+    disks.withJournal().forEach(disk -> disks.files(disk).clear());
+    start();
+    disks.listedAsDown.addAll(List.of("disk-7", "disk-8"));
+
+    assertThat(rebuild(new StartRebuild(false, true, false)).error()).isNull();
+
+    stop();
+    disks.listedAsDown.clear();
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+  }
+
   /// Syncs like a change to a journaled table.
   private long syncWitnessed() {
     return bus.request(JournalContract.SYNC, SyncJournal.WITNESSED).await().seq();

@@ -417,12 +417,8 @@ public final class CatalogRebuilder {
   private Future<Void> rebuild(CatalogRebuildPlan plan) {
     return restore(plan, request.fromEmpty())
         .andThen(_ -> CrashPoint.REBUILD_REPLAYED.hit())
-        .compose(membership -> checkOrigins().map(membership))
-        // Membership files that refer to abandoned changes would keep the catalog fenced.
-        .compose(membership ->
-            acceptedRisks.isEmpty() && abandoned.isEmpty()
-                ? Future.succeededFuture()
-                : resetWitnesses(membership.withProgress(membership.seq(), List.of())))
+        .compose(
+            membership -> checkOrigins().compose(origins -> resetWitnesses(membership, origins)))
         .compose(_ -> abandoned.delete())
         .compose(_ -> {
           var finder = new UnjournaledVersionFinder(env, epoch, keys);
@@ -442,10 +438,15 @@ public final class CatalogRebuilder {
         });
   }
 
-  private Future<Void> resetWitnesses(PoolMembership sealed) {
+  /// Membership files that refer to abandoned changes would keep the catalog fenced.
+  private Future<Void> resetWitnesses(PoolMembership membership, List<OriginState> origins) {
+    if (acceptedRisks.isEmpty() && abandoned.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var sealed = membership.withProgress(membership.seq(), List.of());
     return localWitness
         .update(clusterId, sealed, 0)
-        .compose(_ -> membershipStore.publish(sealed, 0, _ -> {}));
+        .compose(_ -> membershipStore.publish(sealed, 0, origins, _ -> {}));
   }
 
   private Future<Void> loadSnapshot(CatalogRebuildPlan plan) {
@@ -524,11 +525,12 @@ public final class CatalogRebuilder {
   }
 
   /// Probes the origins, to notice disks that were just mounted and markers that restored rows have
-  /// made verifiable.
-  private Future<?> checkOrigins() {
+  /// made verifiable. The list shows the returned states only after each node's next heartbeat.
+  private Future<List<OriginState>> checkOrigins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> Future.all(list.origins().stream().map(this::checkOrigin).toList()));
+        .compose(list -> Future.all(list.origins().stream().map(this::checkOrigin).toList()))
+        .map(checked -> checked.list());
   }
 
   private Future<OriginState> checkOrigin(OriginState origin) {
