@@ -12,6 +12,7 @@ import io.vertx.core.Future;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +23,9 @@ import org.slf4j.LoggerFactory;
 /// is issued into it. The operator gets a temporary token instead.
 final class InitialCredentialIssuer {
   private static final Logger LOG = LoggerFactory.getLogger(InitialCredentialIssuer.class);
+
+  /// Well below the caller's timeout, after which nobody would see the secrets.
+  private static final long JOURNAL_WAIT_SECONDS = 10;
 
   private final CredentialRepository repository;
   private final CredentialIssuer issuer;
@@ -66,6 +70,7 @@ final class InitialCredentialIssuer {
                 ? Future.succeededFuture(issued)
                 : journal
                     .awaitJournal()
+                    .timeout(JOURNAL_WAIT_SECONDS, TimeUnit.SECONDS)
                     .onFailure(cause ->
                         LOG.warn(
                             "Initial credentials are not journaled yet cause=\"{}\"",

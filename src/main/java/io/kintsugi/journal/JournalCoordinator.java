@@ -89,6 +89,8 @@ final class JournalCoordinator {
   /// How long founding waits for the origins of other nodes to be initialized.
   private static final long INITIALIZATION_WAIT_MILLIS = 15_000;
 
+  private static final Duration FOUNDING_WAIT = Duration.ofSeconds(25);
+
   private final RuntimeEnvironment env;
   private final long epoch;
   private final KeyRing keys;
@@ -272,7 +274,19 @@ final class JournalCoordinator {
     return isAwaitingOrigins() ? checkConsistency() : Future.succeededFuture();
   }
 
+  /// Once the store exists, a slow origin must not make the request time out. The founding ends the
+  /// caller's temporary token, and only this response leads to its replacement.
   Future<StoreFounded> found(FoundStore request) {
+    boolean existed = consistency.isConsistent();
+    var founding = foundAndInitialize(request);
+    return waitAtMost(FOUNDING_WAIT, founding)
+        .compose(_ ->
+            founding.isComplete() || !consistency.isConsistent()
+                ? founding
+                : describeStore(!existed));
+  }
+
+  private Future<StoreFounded> foundAndInitialize(FoundStore request) {
     return comparisons.submit(() ->
         consistency.isConsistent()
             ? describeStore(false)

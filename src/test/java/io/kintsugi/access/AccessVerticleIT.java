@@ -556,6 +556,13 @@ class AccessVerticleIT {
     assertThat(createInitial()).isEqualTo(InitialCredentials.NONE);
   }
 
+  @Test
+  void initialCredentialsAreReturnedWhileTheJournalHangs() {
+    catalog.hangJournal();
+
+    assertThat(findToken(requireNonNull(createInitial().token())).permissions()).contains(ADMIN);
+  }
+
   /// A token without its key would be lost, or be shown by another node than the key.
   @Test
   void initialCredentialsAreIssuedTogetherOrNotAtAll() throws SQLException {

@@ -10,12 +10,14 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 
 /// Stands in for the catalog and the journal in tests of features that own journaled tables.
 public final class CatalogFenceStub {
   private final MessageBus bus;
   private volatile FenceState fence = new FenceState(FenceCode.READY, null);
   private volatile boolean journalReachable = true;
+  private volatile boolean journalHung;
 
   public CatalogFenceStub(MessageBus bus) {
     this.bus = bus;
@@ -31,7 +33,11 @@ public final class CatalogFenceStub {
                     KintsugiException.of(
                         FailureCode.UNAVAILABLE, "Refused by the stub", FailureReason.CATALOG)));
     bus.handle(
-        CatalogJournalContract.AWAIT_JOURNAL, _ -> respond(journalReachable, FailureCode.TIMEOUT));
+        CatalogJournalContract.AWAIT_JOURNAL,
+        _ ->
+            journalHung
+                ? Promise.<EmptyResponse>promise().future()
+                : respond(journalReachable, FailureCode.TIMEOUT));
   }
 
   private static Future<EmptyResponse> respond(boolean succeeds, FailureCode otherwise) {
@@ -43,6 +49,10 @@ public final class CatalogFenceStub {
   public void setFence(FenceCode code) {
     fence = new FenceState(code, null);
     bus.publish(CatalogJournalContract.FENCE_CHANGED, fence);
+  }
+
+  public void hangJournal() {
+    journalHung = true;
   }
 
   public void setJournalReachable(boolean reachable) {

@@ -43,6 +43,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /// Fake origins that keep their journal directories in memory.
@@ -71,6 +72,9 @@ final class JournalFakeOrigins {
   /// Origins that are listed as down although they answer, as before their node's next heartbeat.
   final Set<String> listedAsDown = ConcurrentHashMap.newKeySet();
 
+  /// Selects the origins that never respond to a health check.
+  volatile Predicate<String> checkHangs = _ -> false;
+
   /// How many more listings of its shards fail on each origin.
   final Map<String, Integer> failingSearches = new ConcurrentHashMap<>();
 
@@ -98,7 +102,11 @@ final class JournalFakeOrigins {
       register(bus, id);
     }
     bus.handle(
-        OriginContract.CHECK_ORIGIN, request -> Future.succeededFuture(state(request.originId())));
+        OriginContract.CHECK_ORIGIN,
+        request ->
+            checkHangs.test(request.originId())
+                ? Promise.<OriginState>promise().future()
+                : Future.succeededFuture(state(request.originId())));
     bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(states())));
     bus.handle(
         CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(new DrainList(List.of())));

@@ -52,6 +52,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -1507,6 +1508,17 @@ class JournalVerticleTest {
 
   private static List<String> allDisks() {
     return IntStream.rangeClosed(1, DISKS).mapToObj(i -> "disk-" + i).toList();
+  }
+
+  @Test
+  @Tag("slow")
+  void foundingIsConfirmedAlthoughAnOriginHangsAfterwards() {
+    settings.put("clustered", true);
+    start();
+    disks.checkHangs =
+        id -> id.equals("disk-8") && catalog.fenceStates.getLast() == FenceCode.READY;
+
+    assertThat(found(false).created()).isTrue();
   }
 
   @Test

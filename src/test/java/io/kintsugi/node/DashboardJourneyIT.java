@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
@@ -19,6 +20,7 @@ import org.openqa.selenium.Keys;
 /// Takes a new cluster into service with nothing but a browser, and later repairs it. Neither the
 /// command line nor the REST API changes anything.
 @SuppressWarnings("NullAway.Init")
+@ExtendWith(NodeLogs.class)
 class DashboardJourneyIT {
   private static final String PASSWORD = "correct horse battery";
   private static final String NOTES = "Mend it with gold.";

@@ -115,8 +115,15 @@ const FoundedDialog = ({ secrets }) => html`
     ${secrets.map(([label, value]) => html`<div class="mb-3"><div class="form-label">${label}</div><${Copyable} block text=${value} /></div>`)}
   <//>`;
 
+/** Founding ends the temporary token, so a lost response leaves the operator without any. */
+function explainLostCredentials(error) {
+  if (error.status < 500) throw error;
+  throw new Error(`${error.message} If the store was founded but you did not get its credentials, restart one node with
+    KINTSUGI_ADMIN_TOKEN set to a token of your choice, sign in there and create new ones.`, { cause: error });
+}
+
 async function foundStore({ force }) {
-  const store = await request('POST', '/api/v1/cluster/found', { force });
+  const store = await request('POST', '/api/v1/cluster/found', { force }).catch(explainLostCredentials);
   const secrets = [['Administrator token', store.token], ['S3 access key', store.access_key], ['S3 secret key', store.secret_key]]
     .filter(([, value]) => value);
   if (secrets.length) showDialog(html`<${FoundedDialog} secrets=${secrets} />`);
