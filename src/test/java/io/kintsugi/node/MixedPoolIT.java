@@ -254,7 +254,8 @@ class MixedPoolIT {
             "|",
             new NodeDatabase(node.data())
                 .query("SELECT replace(write_id::text, '-', '') FROM segment"));
-    var bucket = configure("{\"layout\": {\"k\": 3, \"m\": 1}}");
+    var bucket =
+        configure("{\"layout\": {\"k\": 3, \"m\": 1}, \"confirm_lower_protection\": true}");
     assertThat(bucket.at("/remote_writes/effect").asText()).contains("wait for cloud", "2+2");
     outages.awaitZero("SELECT count(*) FROM segment WHERE live AND k = 2");
     assertThat(cloud.requests("GET .*/(" + oldWriteIds + ")")).isEmpty();
