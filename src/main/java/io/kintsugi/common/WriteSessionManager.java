@@ -5,9 +5,12 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus.Registration;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -28,6 +31,7 @@ public final class WriteSessionManager {
   private final IdlePacer pacer;
   private final String holder;
   private final Consumer<WriteSession> onLost;
+  private final Registration fenceSubscription;
   private @Nullable WriteSession current;
   private @Nullable Future<WriteSession> opening;
 
@@ -42,6 +46,22 @@ public final class WriteSessionManager {
     this.onLost = onLost;
     pacer = new IdlePacer(env);
     this.holder = env.node() + "/" + holder;
+    fenceSubscription =
+        env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, this::onFenceChanged);
+  }
+
+  /// A rebuild closes all sessions. Without this check, writes would fail until the next renewal.
+  private void onFenceChanged(FenceState fence) {
+    var session = current;
+    if (session != null && fence.isUnfenced()) {
+      requestRenewal(session)
+          .onFailure(cause -> {
+            var failure = KintsugiException.from(cause);
+            if (isSessionClosed(failure)) {
+              invalidate(session, failure.text());
+            }
+          });
+    }
   }
 
   /// Returns the current session, opening one if necessary.
@@ -94,11 +114,7 @@ public final class WriteSessionManager {
       // The session is retired and idle. The catalog closes it when its lease expires.
       return;
     }
-    env.bus()
-        .request(
-            CatalogContract.RENEW_SESSION,
-            new RenewSession(session.sessionId(), session.lowWaterMark()),
-            session.leaseMillis() / 3)
+    requestRenewal(session)
         .onSuccess(_ -> {
           session.extendLease(requestedNanos);
           scheduleRenewal(session);
@@ -106,8 +122,20 @@ public final class WriteSessionManager {
         .onFailure(cause -> onRenewalFailed(session, KintsugiException.from(cause)));
   }
 
+  private Future<?> requestRenewal(WriteSession session) {
+    return env.bus()
+        .request(
+            CatalogContract.RENEW_SESSION,
+            new RenewSession(session.sessionId(), session.lowWaterMark()),
+            session.leaseMillis() / 3);
+  }
+
+  private static boolean isSessionClosed(KintsugiException failure) {
+    return failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND);
+  }
+
   private void onRenewalFailed(WriteSession session, KintsugiException failure) {
-    if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
+    if (isSessionClosed(failure)) {
       invalidate(session, failure.text());
     } else {
       long delayMillis = Math.min(RENEWAL_RETRY_MILLIS, session.leaseMillis() / 3);
@@ -135,6 +163,7 @@ public final class WriteSessionManager {
 
   /// Closes the current session. The catalog rejects any of its commits that arrive later.
   public Future<Void> close() {
+    fenceSubscription.cancel();
     var session = current;
     current = null;
     if (session == null) {

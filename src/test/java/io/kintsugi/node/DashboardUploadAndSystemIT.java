@@ -290,6 +290,10 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
     browser.awaitText("#rebuild", "The catalog is restored");
     browser.awaitText("#catalog", "In use");
     await().untilAsserted(() -> assertThat(read("kept")).isEqualTo("kept"));
+    // Without a retry, although the rebuild has closed the write sessions of writers and origins.
+    for (int i = 0; i < 4; i++) {
+      admin("PUT", BUCKET + "/content?key=kept", "written after the rebuild");
+    }
   }
 
   private Path upload(String name, String content) throws IOException {
