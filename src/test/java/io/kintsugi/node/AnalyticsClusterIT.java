@@ -57,12 +57,8 @@ class AnalyticsClusterIT {
   private void start(int id) throws IOException {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        List.of(
-            "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC",
-            "-Xmx256m",
-            "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(RunningNode.JVM_OPTIONS);
+    command.addAll(List.of("-Xmx256m", "--enable-native-access=ALL-UNNAMED"));
     command.addAll(
         List.of(
             "-cp",

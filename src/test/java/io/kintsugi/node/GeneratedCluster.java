@@ -24,7 +24,6 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 final class GeneratedCluster {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final List<String> DISKS = List.of("/mnt/a", "/mnt/b", "/mnt/c", "/mnt/d");
-  private static final boolean PRODUCTION = "product".equals(System.getProperty("kintsugi.node"));
 
   private final Path directory;
   private final Path generated;
@@ -132,7 +131,7 @@ final class GeneratedCluster {
     for (var disk : DISKS) {
       Files.createDirectory(machine.file(disk));
     }
-    if (!PRODUCTION) {
+    if (!RunningNode.PRODUCTION) {
       economize(Files.createDirectory(machine.file("/etc/kintsugi")));
     }
     unpackRelease(machine.file("/opt"));

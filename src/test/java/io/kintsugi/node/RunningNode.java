@@ -42,6 +42,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
           "@" + Path.of("bin/node.options").toAbsolutePath(),
           "@" + Path.of("bin/compiler.options").toAbsolutePath());
 
+  /// Whether servers run with the production JVM options instead of those that start fastest.
+  static final boolean PRODUCTION = "product".equals(System.getProperty("kintsugi.node"));
+
+  static final List<String> JVM_OPTIONS = PRODUCTION ? PRODUCTION_OPTIONS : FAST_START_OPTIONS;
+
   /// Keeps stopped nodes until the next start, because a failing test closes its nodes before their
   /// logs are printed.
   private static final List<RunningNode> STARTED = new CopyOnWriteArrayList<>();
@@ -226,10 +231,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
       return command;
     }
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        System.getProperty("kintsugi.node", "").equals("product")
-            ? PRODUCTION_OPTIONS
-            : FAST_START_OPTIONS);
+    command.addAll(JVM_OPTIONS);
     command.addAll(List.of("-Xmx512m", "-XX:+ExitOnOutOfMemoryError"));
     command.addAll(List.of(options));
     command.addAll(
