@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
@@ -50,7 +51,7 @@ class RollingUpgradeScenario {
     try (var cluster = new RunningCluster(root, database)) {
       start(cluster, previous);
       cluster.awaitOriginsUp(DISKS * NAMES.size());
-      // The build of level 0 refuses a schema that it does not know, so it cannot start again.
+      // The build of level 0 refuses peers of another version, so it cannot start again.
       boolean canRollBack =
           !cluster.query("SELECT 1 FROM node n WHERE to_jsonb(n) -> 'level' IS NOT NULL").isEmpty();
       try (var store = new NodeS3Client(cluster.node("n1").s3Url())) {
@@ -82,7 +83,7 @@ class RollingUpgradeScenario {
           exercise("old node restarted", cluster, clients);
         } else {
           assertThatThrownBy(() -> replace(cluster, last, previous))
-              .hasMessageContaining("If the schema is newer than this version, upgrade");
+              .hasMessageContaining("is incompatible with version " + BuildVersion.TEXT);
         }
         replace(cluster, last, current);
         exercise("current build", cluster, clients);
