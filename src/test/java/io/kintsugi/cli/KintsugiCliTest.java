@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.kintsugi.cli.command.PolicyCommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.core.BuildVersion;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
@@ -82,7 +83,7 @@ class KintsugiCliTest {
 
   @Test
   void printsVersion() {
-    assertThat(run("--version").out()).startsWith("kintsugi 0.");
+    assertThat(run("--version").out()).isEqualTo("kintsugi " + BuildVersion.TEXT + "\n");
   }
 
   @ParameterizedTest
