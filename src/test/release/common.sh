@@ -36,7 +36,7 @@ prepare() {
   local tool
   for tool in debootstrap curl "$@"; do
     command -v "$tool" >/dev/null \
-      || fail "$tool is missing. Run: apt-get install buildah curl debootstrap iproute2 jq systemd-container"
+      || fail "$tool is missing. Run: apt-get install buildah catatonit curl debootstrap iproute2 iptables jq podman runc systemd-container"
   done
   if [ ! -d "$debian" ]; then
     step "Creating $debian"
