@@ -37,6 +37,7 @@ public final class AlertVerticle extends VerticleBase {
 
   private @Nullable FeatureDatabase database;
   private @Nullable SingletonRunner evaluation;
+  private @Nullable DatabaseOutageNotifier outageNotifier;
 
   @Override
   public Future<?> start() {
@@ -81,6 +82,7 @@ public final class AlertVerticle extends VerticleBase {
     evaluation = runner;
     var outages =
         new DatabaseOutageNotifier(env, store, sender, files.cache(), settings, runner::isActive);
+    outageNotifier = outages;
     return runner
         .start()
         .onSuccess(_ -> outages.start(files.cached()))
@@ -89,8 +91,9 @@ public final class AlertVerticle extends VerticleBase {
 
   @Override
   public Future<?> stop() {
+    Future<?> cached = outageNotifier == null ? Future.succeededFuture() : outageNotifier.stop();
     Future<Void> released = evaluation == null ? Future.succeededFuture() : evaluation.stop();
     var opened = database;
-    return opened == null ? released : released.eventually(opened::close);
+    return Future.join(cached, opened == null ? released : released.eventually(opened::close));
   }
 }

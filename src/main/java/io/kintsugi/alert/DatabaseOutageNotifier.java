@@ -60,6 +60,7 @@ import org.slf4j.LoggerFactory;
 final class DatabaseOutageNotifier {
   private static final Logger LOG = LoggerFactory.getLogger(DatabaseOutageNotifier.class);
   private static final long PROBE_TIMEOUT_SECONDS = 10;
+  private static final long FLUSH_TIMEOUT_SECONDS = 5;
   private static final Duration MAX_PROBE_INTERVAL = Duration.ofSeconds(10);
 
   /// Longer than a probe that times out and the delay after it.
@@ -108,6 +109,8 @@ final class DatabaseOutageNotifier {
   private final Condition blocked = new Condition();
   private final Condition fenced = new Condition();
   private @Nullable OutageSettings settings;
+  private Future<?> lastWrite = Future.succeededFuture();
+  private boolean stopped;
   private Instant claimedElsewhereUntil = Instant.MIN;
 
   /// Extra time to wait before reporting. Zero on the node that last evaluated rules and random on
@@ -147,6 +150,13 @@ final class DatabaseOutageNotifier {
     probe();
   }
 
+  /// Ends the probes, which would take a closed pool for an outage, and waits for the queued writes
+  /// of the file. Never fails, and gives up on a hung disk.
+  Future<?> stop() {
+    stopped = true;
+    return lastWrite.timeout(FLUSH_TIMEOUT_SECONDS, TimeUnit.SECONDS).otherwiseEmpty();
+  }
+
   private void resume(ReportedOutage reported) {
     var alert = reported.alert();
     var outage = new Outage(alert);
@@ -164,10 +174,16 @@ final class DatabaseOutageNotifier {
   }
 
   private void probe() {
+    if (stopped) {
+      return;
+    }
     var commitsBlocked = areCommitsBlocked();
     var loaded = store.inTransaction(this::load).timeout(PROBE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     Future.join(commitsBlocked, loaded)
         .transform(_ -> {
+          if (stopped) {
+            return Future.succeededFuture();
+          }
           if (commitsBlocked.result()) {
             return onCommitsBlocked();
           }
@@ -272,7 +288,7 @@ final class DatabaseOutageNotifier {
   }
 
   private void remember(OutageSettings loaded) {
-    if (!loaded.equals(settings)) {
+    if (!loaded.equals(settings) || lastWrite.failed()) {
       settings = loaded;
       writeFile();
     }
@@ -287,7 +303,7 @@ final class DatabaseOutageNotifier {
         reported.add(new ReportedOutage(outage.alert, List.copyOf(outage.delivered)));
       }
     }
-    file.write(requireNonNull(settings), reported);
+    lastWrite = file.write(requireNonNull(settings), reported);
   }
 
   private void report(

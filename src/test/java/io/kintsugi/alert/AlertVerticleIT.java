@@ -59,6 +59,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -154,6 +155,10 @@ class AlertVerticleIT {
   }
 
   private String deploy(String node, Duration evaluationInterval) {
+    return deploy(node, evaluationInterval, new DeploymentOptions());
+  }
+
+  private String deploy(String node, Duration evaluationInterval, DeploymentOptions options) {
     var address =
         new PgConnectionConfig(
             "127.0.0.1",
@@ -168,9 +173,7 @@ class AlertVerticleIT {
             .put("keyFile", directory.resolve("key").toString())
             .put("cacheFile", directory.resolve(node + "-channels").toString())
             .put("evaluationMillis", evaluationInterval.toMillis());
-    return vertx
-        .deployVerticle(new AlertVerticle(), new DeploymentOptions().setConfig(config))
-        .await();
+    return vertx.deployVerticle(new AlertVerticle(), options.setConfig(config)).await();
   }
 
   private void updateRule(String json) {
@@ -191,12 +194,20 @@ class AlertVerticleIT {
     return client.request(AlertContract.LIST_ALERTS, request).alerts();
   }
 
-  /// Waits for several evaluations and the deliveries that they queued.
+  /// Waits for several evaluations, the deliveries that they queued, and a probe.
   private void settle() {
     int target = evaluations.get() + 6;
     await()
         .atMost(TIMEOUT)
         .until(() -> evaluations.get() >= target && channel("hook").pending() == 0);
+    awaitProbe();
+  }
+
+  /// Waits until a probe of the outage notifier has started and ended. Each checks the fence once.
+  private void awaitProbe() {
+    var stub = requireNonNull(catalog.get());
+    int target = stub.fenceChecks() + 3;
+    await().atMost(TIMEOUT).until(() -> stub.fenceChecks() >= target);
   }
 
   @Test
@@ -418,8 +429,11 @@ class AlertVerticleIT {
   void databaseOutageIsResolvedAfterRestart() throws Exception {
     updateRule("{'name':'DatabaseDown','forMillis':0}");
     settle();
+    // The file is only known to be complete after a stop.
+    vertx.undeploy(deployment).await();
     var file = directory.resolve("node-1-channels");
     long sizeBytes = Files.size(file);
+    deployment = deploy("node-1");
     databaseLink.setMode(FaultMode.RESET);
     webhook.awaitAccepted("firing: The database is down");
     await("outage recorded").atMost(TIMEOUT).until(() -> Files.size(file) > sizeBytes);
@@ -456,6 +470,42 @@ class AlertVerticleIT {
     assertThat(directory.resolve("node-1-channels"))
         .content()
         .doesNotContain("sesame", "private-path");
+  }
+
+  @Test
+  void stopWaitsForTheCacheAndReportsNoOutage() throws IOException {
+    var file = directory.resolve("node-1-channels");
+    vertx.undeploy(deployment).await();
+    var worker = vertx.createSharedWorkerExecutor("slow-disk", 1);
+    deployment =
+        deploy(
+            "node-1",
+            Duration.ofMillis(40),
+            new DeploymentOptions().setWorkerPoolName("slow-disk"));
+    var blocked = new CompletableFuture<Boolean>();
+    var released = new CompletableFuture<Boolean>();
+    worker.executeBlocking(() -> blocked.complete(true) && released.get());
+    blocked.join();
+    Files.deleteIfExists(file);
+    updateRule("{'name':'DatabaseDown','forMillis':0}");
+    awaitProbe();
+
+    vertx.setTimer(500, _ -> released.complete(true));
+    vertx.undeploy(deployment).await();
+
+    assertThat(file).exists();
+    assertThat(webhook.requests).isEmpty();
+  }
+
+  @Test
+  void channelsAreCachedAfterAFailedWrite() throws IOException {
+    vertx.undeploy(deployment).await();
+    deploy("unmounted/node-1");
+    settle();
+
+    var mounted = Files.createDirectory(directory.resolve("unmounted"));
+
+    await().atMost(TIMEOUT).until(() -> Files.exists(mounted.resolve("node-1-channels")));
   }
 
   @Test

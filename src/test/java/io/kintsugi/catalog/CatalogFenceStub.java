@@ -11,10 +11,12 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /// Stands in for the catalog and the journal in tests of features that own journaled tables.
 public final class CatalogFenceStub {
   private final MessageBus bus;
+  private final AtomicInteger fenceChecks = new AtomicInteger();
   private volatile FenceState fence = new FenceState(FenceCode.READY, null);
   private volatile boolean journalReachable = true;
   private volatile boolean journalHung;
@@ -26,12 +28,14 @@ public final class CatalogFenceStub {
         _ -> Future.succeededFuture(new JournalState("cluster", 1, 1, 0, false, fence)));
     bus.handle(
         CatalogJournalContract.CHECK_FENCE,
-        _ ->
-            fence.isUnfenced()
-                ? Future.succeededFuture(new EmptyResponse())
-                : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.UNAVAILABLE, "Refused by the stub", FailureReason.CATALOG)));
+        _ -> {
+          fenceChecks.incrementAndGet();
+          return fence.isUnfenced()
+              ? Future.succeededFuture(new EmptyResponse())
+              : Future.failedFuture(
+                  KintsugiException.of(
+                      FailureCode.UNAVAILABLE, "Refused by the stub", FailureReason.CATALOG));
+        });
     bus.handle(
         CatalogJournalContract.AWAIT_JOURNAL,
         _ ->
@@ -49,6 +53,10 @@ public final class CatalogFenceStub {
   public void setFence(FenceCode code) {
     fence = new FenceState(code, null);
     bus.publish(CatalogJournalContract.FENCE_CHANGED, fence);
+  }
+
+  public int fenceChecks() {
+    return fenceChecks.get();
   }
 
   public void hangJournal() {
