@@ -108,6 +108,23 @@ public abstract class AssemblingConformance extends ListingConformance {
     assertThat(driver.list("docs")).containsExactly("x");
   }
 
+  /// Origins close a handle only after they have responded, so the next sync may come first.
+  @Test
+  @DisplayName("B10: the handle that published a file does not count as its writer")
+  void publishedFileIsNotOpenForWriting() throws Exception {
+    driver.createRoot();
+    try (var file = driver.createReplacing("x", 1)) {
+      file.write(ByteBuffer.allocate(1));
+      file.publish();
+      assertThat(driver.isOpenForWriting("x")).isFalse();
+    }
+    try (var file = driver.createAssembling("x", null, 1)) {
+      file.write(ByteBuffer.allocate(1));
+      file.publish();
+      assertThat(driver.isOpenForWriting("x")).isFalse();
+    }
+  }
+
   private void assertStaged(StorageDriver.AssembleHandle file, byte[] expected)
       throws DriverException {
     try (var staged = file.openStaged()) {

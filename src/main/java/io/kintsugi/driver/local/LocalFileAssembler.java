@@ -128,6 +128,8 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   public void publish() throws DriverException {
     flush();
     var time = callOnTempFile(handle -> handle.attributes().lastModifiedTime().toInstant());
+    // The next sync would otherwise take this handle for another process that writes the file.
+    files.close(name, file);
     driver.call(
         name,
         root -> {
