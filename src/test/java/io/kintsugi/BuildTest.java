@@ -34,12 +34,12 @@ class BuildTest {
     }
     var maven = write("tools/mvn", FAKE_MAVEN);
     Files.setPosixFilePermissions(maven, PosixFilePermissions.fromString("rwx------"));
-    write("target/classes/db/migration/V99__newer.sql", "");
+    write("target/classes/db/catalog/V99__newer.sql", "");
     write("target/lib/library-1.0.jar", "");
     var jar = write("target/kintsugi.jar", "");
     Files.setLastModifiedTime(jar, FileTime.from(Instant.EPOCH));
     write("pom.xml", "");
-    write("src/main/resources/db/migration/V1__older.sql", "");
+    write("src/main/resources/db/catalog/V1__older.sql", "");
 
     var builder =
         new ProcessBuilder("bash", home.resolve("bin/kintsugi").toString(), "status")

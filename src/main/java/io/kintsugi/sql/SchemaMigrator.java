@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /// Applies the Flyway migrations on the class path. All methods block.
 public final class SchemaMigrator {
   private static final Logger LOG = LoggerFactory.getLogger(SchemaMigrator.class);
-  private static final String LOCATION = "classpath:db/migration";
+  private static final String LOCATION = "classpath:db/catalog";
   private static final int CONNECT_RETRIES = 2;
   private static final int CONNECT_DELAY_SECONDS = 1;
 

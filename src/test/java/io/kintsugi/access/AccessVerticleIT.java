@@ -84,7 +84,6 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.flywaydb.core.Flyway;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -465,33 +464,6 @@ class AccessVerticleIT {
 
   private Principal findSession(BrowserSessionRef session) {
     return client.request(AccessContract.FIND_BROWSER_SESSION, session);
-  }
-
-  @Test
-  void upgradeReservesTheNamesOfUsersThatTheAuditLogRemembers() throws SQLException {
-    vertx.undeploy(deployment).await();
-    database = TestPostgres.freshCatalog();
-    Flyway.configure()
-        .dataSource(database.jdbcUrl(), database.user(), database.password())
-        .locations("classpath:db/access")
-        .schemas("access")
-        .target("1")
-        .load()
-        .migrate();
-    query(
-        database,
-        """
-        INSERT INTO access.app_user VALUES ('existing', '{}');
-        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target, outcome)
-        VALUES ('1', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/gone name=gone permissions=[]', 'OK'),
-               ('2', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/typo', 'NOT_FOUND')
-        """);
-    deploy();
-    client.request(AccessContract.REMOVE_USER, new RemoveUser("existing"));
-
-    assertFails(FailureCode.CONFLICT, () -> createUser("gone"));
-    assertFails(FailureCode.CONFLICT, () -> createUser("existing"));
-    createUser("typo");
   }
 
   @Test

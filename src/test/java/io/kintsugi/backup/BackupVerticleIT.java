@@ -263,7 +263,7 @@ class BackupVerticleIT {
     assertRefused(backup, FailureCode.CONFLICT, "does not fit");
     sql("ALTER TABLE origin_secret RENAME wrapped TO other");
     assertRefused(backup, FailureCode.CONFLICT, "no column origin_secret.wrapped");
-    sql("DELETE FROM flyway_schema_history WHERE version <> '1'");
+    sql("UPDATE flyway_schema_history SET version = '0'");
     assertRefused(backup, FailureCode.CONFLICT, "newer version");
 
     writeNewKey();

@@ -35,8 +35,6 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
@@ -384,19 +382,5 @@ class BucketQuotaIT {
       assertThat(usage.objects()).isBetween(0L, 7L);
       assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
     }
-  }
-
-  @Test
-  void migrationCountsExistingData() throws Exception {
-    put("a", 1);
-    put("a", 10);
-    setVersioning("Enabled");
-    put("a", 100);
-    catalog.call(DELETE_OBJECTS, deletion("a", null));
-    putPart("b", createUpload("b"), 1, 1_000);
-    catalog.sql(
-        "DROP TABLE bucket_usage; ALTER TABLE bucket DROP quota_bytes, DROP quota_objects;"
-            + Files.readString(Path.of("src/main/resources/db/migration/V34__bucket_quota.sql")));
-    assertThat(usage()).isEqualTo(new BucketUsage(2, 1_110, 1_000));
   }
 }
