@@ -246,9 +246,6 @@ components:
                 additionalProperties: false
               objects: {type: integer}
               bytes: {type: integer}
-              untagged_bytes:
-                type: integer
-                description: Data in the earlier shard format, whose blocks have no keyed tags
               survives_losses: {type: integer}
               survives_node_losses:
                 type: [integer, "null"]
@@ -288,7 +285,7 @@ components:
                 description: Names unreachable origins, or a safer layout that the pool allows
             required:
               [bucket, layout, objects, bytes, survives_losses, objects_by_spare, oldest_verified,
-               untagged_bytes, unreachable_origins, warning]
+               unreachable_origins, warning]
             additionalProperties: false
         upload_backlog:
           type: [object, "null"]

@@ -127,9 +127,6 @@ components:
         emergency_heal_timeout_seconds: {type: number}
         auto_heal_enabled: {type: boolean}
         heal_verification_required: {type: boolean}
-        rewrite_untagged:
-          type: boolean
-          description: Whether data without keyed block tags is rewritten in the background
         restripe_paused:
           type: boolean
           description: Whether the re-encoding of data to its bucket's layout is paused
@@ -160,7 +157,7 @@ components:
       required:
         [version, max_concurrent_heals, emergency_heal_timeout, emergency_heal_timeout_seconds,
          auto_heal_enabled, heal_verification_required, priority_mapping, throttle_mbps,
-         rebuild_after, rebuild_after_seconds, rewrite_untagged, restripe_paused]
+         rebuild_after, rebuild_after_seconds, restripe_paused]
       additionalProperties: false
 
     HealPolicyChange:
@@ -172,9 +169,6 @@ components:
         emergency_heal_timeout_seconds: {type: number, minimum: 0}
         auto_heal_enabled: {type: boolean}
         heal_verification_required: {type: boolean}
-        rewrite_untagged:
-          type: boolean
-          description: Whether data without keyed block tags is rewritten in the background
         restripe_paused:
           type: boolean
           description: Whether the re-encoding of data to its bucket's layout is paused

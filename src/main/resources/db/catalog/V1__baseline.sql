@@ -280,8 +280,7 @@ CREATE TABLE segment (
   -- Its locations have moved to garbage_shard. The row is deleted with the last of them.
   retired       boolean NOT NULL DEFAULT false,
   -- Its data was rewritten with another layout, as another segment of the same owner.
-  restriped     boolean NOT NULL DEFAULT false,
-  format        smallint NOT NULL DEFAULT 1
+  restriped     boolean NOT NULL DEFAULT false
 );
 CREATE INDEX segment_owner ON segment (owner_id, ordinal) WHERE owner_id <> write_id;
 CREATE INDEX segment_partition ON segment (partition_id, write_id) WHERE live AND NOT packed;
@@ -1018,7 +1017,6 @@ INSERT INTO counter_state DEFAULT VALUES;
 CREATE TABLE counted_owner (
   owner_id       uuid PRIMARY KEY,
   size_bytes     bigint NOT NULL,
-  untagged_bytes bigint NOT NULL,
   verified       timestamptz NOT NULL DEFAULT '-infinity',
   group_id       uuid,
   bucket_id      integer,
@@ -1041,8 +1039,7 @@ CREATE TABLE version_count (
   bucket_id      integer NOT NULL,
   placement_ids  uuid[] NOT NULL,
   versions       bigint NOT NULL,
-  size_bytes     bigint NOT NULL,
-  untagged_bytes bigint NOT NULL
+  size_bytes     bigint NOT NULL
 ) WITH (fillfactor = 50);
 
 CREATE FUNCTION reset_counters_on_truncate() RETURNS trigger

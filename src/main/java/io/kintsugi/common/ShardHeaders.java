@@ -2,7 +2,6 @@ package io.kintsugi.common;
 
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.format.ErasureGeometry;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -14,7 +13,6 @@ public final class ShardHeaders {
   public static ShardHeader of(Segment segment, int index) {
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
     return ShardHeader.of(
-        ShardFormat.of(segment.format()),
         WriteId.parse(segment.writeId()),
         index,
         new StripeLayout(geometry, segment.sizeBytes()),

@@ -120,7 +120,6 @@ public final class PolicyContract {
   ///   elsewhere, or [#NEVER]; null means 30 minutes
   /// @param throttleMbps megabytes per second and origin for heals and scans while clients are
   ///   busy; null means the default
-  /// @param rewriteUntagged whether to rewrite segments without block tags; null means no
   /// @param restripePaused whether data keeps its layout for now; null means no
   public record HealPolicy(
       long version,
@@ -133,7 +132,6 @@ public final class PolicyContract {
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean rewriteUntagged,
       @Nullable Boolean restripePaused) {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
@@ -167,12 +165,7 @@ public final class PolicyContract {
           queueCapacity,
           null,
           null,
-          null,
           null);
-    }
-
-    public boolean rewritesUntagged() {
-      return Boolean.TRUE.equals(rewriteUntagged);
     }
 
     public boolean pausesRestripes() {
@@ -253,7 +246,6 @@ public final class PolicyContract {
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean rewriteUntagged,
       @Nullable Boolean restripePaused) {
     /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
@@ -270,7 +262,6 @@ public final class PolicyContract {
           autoHealEnabled,
           healVerificationRequired,
           priorityMapping,
-          null,
           null,
           null,
           null);

@@ -7,7 +7,6 @@ import java.util.List;
 /// @param objects the versions that were listed, or that are now in the target directory
 /// @param alreadyPresent those of the `objects` that an earlier run had copied
 /// @param uncertain those of the `objects` that are known only from shard footers
-/// @param unauthenticated those of the `objects` that were verified without the cluster key
 /// @param dataMissing those of the `notRestored` that have too few intact shards
 /// @param journalProblems why deleted objects may be included and others may be unknown
 public record ExtractSummary(
@@ -15,7 +14,6 @@ public record ExtractSummary(
     long bytes,
     long alreadyPresent,
     long uncertain,
-    long unauthenticated,
     long notRestored,
     long dataMissing,
     List<String> journalProblems) {}

@@ -8,17 +8,15 @@ final class ExtractTally {
   private long bytes;
   private long alreadyPresent;
   private long uncertain;
-  private long unauthenticated;
   private long notRestored;
   private long dataMissing;
 
-  void add(IndexedVersion version, boolean wasPresent, boolean authenticated) {
+  void add(IndexedVersion version, boolean wasPresent) {
     if (!version.marker()) {
       objects++;
       bytes += version.sizeBytes();
       alreadyPresent += wasPresent ? 1 : 0;
       uncertain += version.uncertain() ? 1 : 0;
-      unauthenticated += authenticated ? 0 : 1;
     }
   }
 
@@ -29,13 +27,6 @@ final class ExtractTally {
 
   ExtractSummary toSummary(List<String> journalProblems) {
     return new ExtractSummary(
-        objects,
-        bytes,
-        alreadyPresent,
-        uncertain,
-        unauthenticated,
-        notRestored,
-        dataMissing,
-        journalProblems);
+        objects, bytes, alreadyPresent, uncertain, notRestored, dataMissing, journalProblems);
   }
 }

@@ -51,7 +51,7 @@ public final class Extractor {
       listener.onNotRestored(incomplete);
     }
     forEachSelected(object -> {
-      tally.add(object.version(), false, origins.key() != null);
+      tally.add(object.version(), false);
       action.accept(object.toEntry(null));
     });
     return tally.toSummary(journalProblems);

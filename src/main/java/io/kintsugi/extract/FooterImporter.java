@@ -147,12 +147,7 @@ final class FooterImporter {
     var draft = manifest.draft();
     var segment = draft.segment();
     var write =
-        new SegmentWrite(
-            draft.writeId(),
-            segment.ordinal(),
-            draft.layout(),
-            draft.format(),
-            draft.footerBytes());
+        new SegmentWrite(draft.writeId(), segment.ordinal(), draft.layout(), draft.footerBytes());
     var upload = draft.upload();
     var version = draft.version();
     if (upload != null) {

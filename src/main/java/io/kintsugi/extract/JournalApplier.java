@@ -15,7 +15,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.format.ErasureGeometry;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import java.time.Instant;
@@ -118,11 +117,7 @@ final class JournalApplier {
     index.addWrite(
         row.path("live").asBoolean(true) ? share(owner, writeId) : null,
         new SegmentWrite(
-            writeId,
-            row.path("ordinal").asInt(),
-            layout,
-            ShardFormat.of(row.path("format").asInt(1)),
-            row.path("footer_bytes").asInt()));
+            writeId, row.path("ordinal").asInt(), layout, row.path("footer_bytes").asInt()));
   }
 
   /// Returns false if the change is of a kind that this build does not know.
@@ -272,7 +267,6 @@ final class JournalApplier {
         writeId,
         segment.ordinal(),
         new StripeLayout(geometry, segment.sizeBytes()),
-        ShardFormat.of(segment.format()),
         segment.footerBytes());
   }
 

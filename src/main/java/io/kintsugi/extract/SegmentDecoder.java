@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Decodes one write of a segment, a stripe at a time, from any k intact blocks of each stripe.
 ///
-/// Blocks are verified by their tags. Without tags or without the key, the shards are instead
-/// compared with the hashes in the manifest. That detects a forged block only at the end, so the
-/// caller must discard the output after a failure.
+/// Blocks are verified by their tags. Without the key, the shards are instead compared with the
+/// hashes in the manifest. That detects a changed block only at the end, so the caller must discard
+/// the output after a failure.
 final class SegmentDecoder implements AutoCloseable {
   private final OriginSet origins;
   private final SegmentWrite write;
@@ -46,15 +46,12 @@ final class SegmentDecoder implements AutoCloseable {
     blocks = new byte[header.geometry().n()][layout.stripes() == 0 ? 0 : layout.blockBytes(0)];
   }
 
-  /// Returns whether the data was verified by more than checksums.
-  ///
   /// @param hashFirst reads all shards beforehand, to prefer those that match the manifest
-  boolean decode(Sink sink, boolean hashFirst) throws NotRestoredException {
+  void decode(Sink sink, boolean hashFirst) throws NotRestoredException {
     if (layout.stripes() == 0) {
-      return true;
+      return;
     }
-    boolean tagsVerified = header.isTagged() && origins.key() != null;
-    var manifest = tagsVerified ? null : findManifest();
+    var manifest = origins.key() == null ? findManifest() : null;
     var digests = new HashMap<Integer, ShardDigest>();
     if (manifest != null) {
       if (hashFirst) {
@@ -85,7 +82,6 @@ final class SegmentDecoder implements AutoCloseable {
             "too few shards of write " + write.writeId() + " match their hashes");
       }
     }
-    return tagsVerified || manifest != null;
   }
 
   private @Nullable SegmentManifest findManifest() {
@@ -134,12 +130,6 @@ final class SegmentDecoder implements AutoCloseable {
               missing,
               StripeLayout.BLOCK_HEADER_BYTES,
               layout.cellBytes(stripe));
-    }
-    if (!header.isTagged()) {
-      for (int index : missing) {
-        ShardBlock.encodeHeader(blocks[index], 0, header.withIndex(index), stripe, null);
-        loaded.set(index);
-      }
     }
     return loaded;
   }

@@ -1,7 +1,6 @@
 package io.kintsugi.extract;
 
 import io.kintsugi.format.ErasureGeometry;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -20,7 +19,6 @@ final class SegmentWrite {
   private final long sizeBytes;
   private final byte k;
   private final byte m;
-  private final ShardFormat format;
   private final int footerBytes;
   private ShardCopy[] copies = new ShardCopy[0];
   private short lastOrigin;
@@ -29,14 +27,12 @@ final class SegmentWrite {
   /// Describes a write whose shards are yet to be found.
   ///
   /// @param ordinal the position of the segment in its version or part
-  SegmentWrite(
-      WriteId writeId, int ordinal, StripeLayout layout, ShardFormat format, int footerBytes) {
+  SegmentWrite(WriteId writeId, int ordinal, StripeLayout layout, int footerBytes) {
     this.writeId = writeId;
     this.ordinal = ordinal;
     sizeBytes = layout.segmentBytes();
     k = (byte) layout.geometry().k();
     m = (byte) layout.geometry().m();
-    this.format = format;
     this.footerBytes = footerBytes;
   }
 
@@ -55,7 +51,7 @@ final class SegmentWrite {
   /// Returns the header of shard 0 according to the journal or a verified manifest.
   ShardHeader header() {
     return ShardHeader.of(
-        format, writeId, 0, new StripeLayout(new ErasureGeometry(k, m), sizeBytes), footerBytes);
+        writeId, 0, new StripeLayout(new ErasureGeometry(k, m), sizeBytes), footerBytes);
   }
 
   /// Adds a copy, unless its origin has supplied too many.

@@ -32,7 +32,6 @@ final class VersionCopier implements AutoCloseable {
 
   private final TargetDirectory target;
   private final VersionDecoder decoder;
-  private final boolean hasKey;
   private final ExtractTally tally;
   private final ExtractListener listener;
   private final TargetPathMapper paths;
@@ -46,7 +45,6 @@ final class VersionCopier implements AutoCloseable {
       SelectedVersion object,
       List<String> names,
       TargetDirectory.TemporaryFile file,
-      boolean verified,
       Future<?> flushed) {}
 
   VersionCopier(
@@ -58,7 +56,6 @@ final class VersionCopier implements AutoCloseable {
       throws IOException {
     this.target = target;
     this.decoder = decoder;
-    this.hasKey = hasKey;
     this.tally = tally;
     this.listener = listener;
     paths = new TargetPathMapper(target.isCaseInsensitive());
@@ -95,7 +92,8 @@ final class VersionCopier implements AutoCloseable {
       if (existing == null) {
         write(object, names, progress);
       } else {
-        recordRestored(object, names, true, requireSame(object, names, existing, progress));
+        requireSame(object, names, existing, progress);
+        recordRestored(object, names, true);
       }
     } catch (NotRestoredException e) {
       recordFailure(object, e);
@@ -112,12 +110,11 @@ final class VersionCopier implements AutoCloseable {
     var file = target.createTemporary();
     boolean queued = false;
     try {
-      boolean verified =
-          decoder.decode(
-              object.bucket(),
-              object.key(),
-              object.version(),
-              new FileOutput(file.channel(), progress));
+      decoder.decode(
+          object.bucket(),
+          object.key(),
+          object.version(),
+          new FileOutput(file.channel(), progress));
       target.setModified(file, object.version().createdMillis());
       var flushed =
           flusher.submit(() -> {
@@ -126,7 +123,7 @@ final class VersionCopier implements AutoCloseable {
             }
             return null;
           });
-      queued = pending.add(new PendingFile(object, names, file, verified, flushed));
+      queued = pending.add(new PendingFile(object, names, file, flushed));
     } finally {
       if (!queued) {
         target.discard(file);
@@ -134,9 +131,8 @@ final class VersionCopier implements AutoCloseable {
     }
   }
 
-  /// Accepts an existing file with the version's size and time, or else with its content. Returns
-  /// whether it was verified by more than checksums.
-  private boolean requireSame(
+  /// Accepts an existing file with the version's size and time, or else with its content.
+  private void requireSame(
       SelectedVersion object,
       List<String> names,
       BasicFileAttributes existing,
@@ -146,13 +142,13 @@ final class VersionCopier implements AutoCloseable {
     var path = String.join("/", names);
     if (existing.isRegularFile() && existing.size() == version.sizeBytes()) {
       if (trustsEarlierRuns && existing.lastModifiedTime().toMillis() == version.createdMillis()) {
-        return true;
+        return;
       }
       try (var channel = target.read(names)) {
         var comparison = new ComparingOutput(channel, progress);
-        boolean verified = decoder.decode(object.bucket(), object.key(), version, comparison);
+        decoder.decode(object.bucket(), object.key(), version, comparison);
         if (comparison.same) {
-          return verified;
+          return;
         }
       } catch (IOException | UncheckedIOException e) {
         throw new NotRestoredException(
@@ -172,7 +168,7 @@ final class VersionCopier implements AutoCloseable {
     try {
       next.flushed().get();
       target.publish(next.file(), next.names());
-      recordRestored(next.object(), next.names(), false, next.verified());
+      recordRestored(next.object(), next.names(), false);
     } catch (NotRestoredException e) {
       target.discard(next.file());
       recordFailure(next.object(), e);
@@ -185,10 +181,9 @@ final class VersionCopier implements AutoCloseable {
     }
   }
 
-  private void recordRestored(
-      SelectedVersion object, List<String> names, boolean wasPresent, boolean verified)
+  private void recordRestored(SelectedVersion object, List<String> names, boolean wasPresent)
       throws IOException {
-    tally.add(object.version(), wasPresent, hasKey && verified);
+    tally.add(object.version(), wasPresent);
     manifest.append(object.toEntry(String.join("/", names)));
   }
 

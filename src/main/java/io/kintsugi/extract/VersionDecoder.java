@@ -28,8 +28,7 @@ final class VersionDecoder {
     this.customerKeys = customerKeys;
   }
 
-  /// Returns whether the data was verified by more than checksums.
-  boolean decode(String bucket, String key, IndexedVersion version, Output output)
+  void decode(String bucket, String key, IndexedVersion version, Output output)
       throws NotRestoredException {
     var info = version.info();
     var dataKey = openKey(bucket, key, info.headers());
@@ -53,16 +52,15 @@ final class VersionDecoder {
           dataKey == null || cipherLayout == null
               ? output
               : new DecryptingSink(dataKey, cipherLayout, output);
-      boolean verified = true;
       int number = 0;
       try {
         for (; number < segments.size(); number++) {
           try (var decoder =
               new SegmentDecoder(origins, segments.get(number).get(attempts[number] / 2))) {
-            verified &= decoder.decode(sink, attempts[number] % 2 == 1);
+            decoder.decode(sink, attempts[number] % 2 == 1);
           }
         }
-        return verified;
+        return;
       } catch (NotRestoredException e) {
         if (++attempts[number] == 2 * segments.get(number).size()) {
           throw e;

@@ -26,7 +26,7 @@ final class CanonicalJsonReader {
     }
   }
 
-  /// The input was written in a newer format version.
+  /// The input was written in an unknown format version.
   static final class UnknownFormatException extends MalformedJsonException {
     private static final long serialVersionUID = 1;
 

@@ -12,7 +12,6 @@ import org.jspecify.annotations.Nullable;
 /// The manifest fields that are known before any data is written, which is everything except the
 /// digests. They determine the footer length, so shard headers can be written first.
 public record PartialManifest(
-    ShardFormat format,
     WriteId writeId,
     String bucket,
     String key,
@@ -115,33 +114,9 @@ public record PartialManifest(
         "Creation year must have four digits");
   }
 
-  /// Describes a new segment, in the current format.
-  public PartialManifest(
-      WriteId writeId,
-      String bucket,
-      String key,
-      @Nullable String version,
-      @Nullable Upload upload,
-      Segment segment,
-      Instant created,
-      Attributes attributes,
-      ErasureGeometry geometry) {
-    this(
-        ShardFormat.CURRENT,
-        writeId,
-        bucket,
-        key,
-        version,
-        upload,
-        segment,
-        created,
-        attributes,
-        geometry);
-  }
-
   public PartialManifest withGeometry(ErasureGeometry newGeometry) {
     return new PartialManifest(
-        format, writeId, bucket, key, version, upload, segment, created, attributes, newGeometry);
+        writeId, bucket, key, version, upload, segment, created, attributes, newGeometry);
   }
 
   public StripeLayout layout() {
@@ -160,7 +135,7 @@ public record PartialManifest(
 
   /// Builds the header of one shard. [ShardHeader#withIndex] derives the others more cheaply.
   public ShardHeader header(int index) {
-    return ShardHeader.of(format, writeId, index, layout(), footerBytes());
+    return ShardHeader.of(writeId, index, layout(), footerBytes());
   }
 
   /// Completes the manifest. `shardSha256` is ordered by shard index.

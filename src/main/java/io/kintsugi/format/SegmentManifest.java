@@ -61,10 +61,9 @@ public record SegmentManifest(
     return draft.segment().objectSizeBytes();
   }
 
-  /// Returns whether the header has the same format, write id, geometry and segment size.
+  /// Returns whether the header has the same write id, geometry and segment size.
   public boolean matches(ShardHeader header) {
-    return draft.format() == header.format()
-        && draft.writeId().equals(header.writeId())
+    return draft.writeId().equals(header.writeId())
         && draft.geometry().equals(header.geometry())
         && draft.segment().sizeBytes() == header.segmentBytes();
   }
@@ -83,7 +82,7 @@ public record SegmentManifest(
     var segment = draft.segment();
     var attributes = draft.attributes();
     return new CanonicalJsonWriter()
-        .putLong("format", draft.format().number())
+        .putLong("format", ShardHeader.FORMAT)
         .putString("write_id", draft.writeId().toString())
         .putString("bucket", draft.bucket())
         .putString("key", draft.key())
@@ -127,8 +126,7 @@ public record SegmentManifest(
 
   private static SegmentManifest readFields(CanonicalJsonReader json)
       throws CanonicalJsonReader.MalformedJsonException {
-    var format = ShardFormat.find(json.readLong("format"));
-    if (format == null) {
+    if (json.readLong("format") != ShardHeader.FORMAT) {
       throw new CanonicalJsonReader.UnknownFormatException();
     }
     var writeId = WriteId.parse(json.readString("write_id"));
@@ -155,7 +153,7 @@ public record SegmentManifest(
     var shards = json.readStrings("shards");
     json.finish();
     return new PartialManifest(
-            format, writeId, bucket, key, version, upload, segment, created, attributes, geometry)
+            writeId, bucket, key, version, upload, segment, created, attributes, geometry)
         .seal(etag, partMd5, shards);
   }
 

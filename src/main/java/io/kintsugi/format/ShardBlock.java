@@ -4,16 +4,15 @@ import io.kintsugi.format.ClusterKey.Purpose;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
-import java.util.Objects;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /// Encodes and verifies the blocks of a shard. A block is a 64-byte header that identifies its
 /// write, shard and position, followed by the payload.
 ///
-/// A CRC32C over both detects accidental damage. In [ShardFormat#TAGGED], the header ends in a tag
-/// that an origin cannot compute: HMAC-SHA-256 of the header fields and the payload, truncated to
-/// 192 bits. The tag is deterministic, so a heal reproduces the original bytes.
+/// A CRC32C over both detects accidental damage. The header ends in a tag that an origin cannot
+/// compute: HMAC-SHA-256 of the header fields and the payload, truncated to 192 bits. The tag is
+/// deterministic, so a heal reproduces the original bytes.
 public final class ShardBlock {
   private static final int MAGIC = 0x4B54424B; // KTBK
   private static final int MAGIC_OFFSET = 4;
@@ -45,10 +44,8 @@ public final class ShardBlock {
 
   /// Writes the block header at `offset`. The payload must already be at `offset + 64`, and must be
   /// authentic, because the tag vouches for it.
-  ///
-  /// @param key may be null for a shard without tags
   public static void encodeHeader(
-      byte[] buffer, int offset, ShardHeader header, int blockNumber, @Nullable ClusterKey key) {
+      byte[] buffer, int offset, ShardHeader header, int blockNumber, ClusterKey key) {
     int payloadBytes = header.layout().cellBytes(blockNumber);
     var block =
         ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes).slice();
@@ -56,20 +53,15 @@ public final class ShardBlock {
     block.putLong(header.writeId().session()).putLong(header.writeId().counter());
     block.put((byte) header.index()).put((byte) header.k()).put((byte) header.m()).put((byte) 0);
     block.putInt(payloadBytes).rewind();
-    block.put(
-        TAG_OFFSET,
-        header.isTagged() ? tag(block, Objects.requireNonNull(key)) : new byte[TAG_BYTES]);
+    block.put(TAG_OFFSET, tag(block, key));
     block.putInt(0, checksum(block));
   }
 
   /// Verifies the buffer's remaining bytes, including the tag, without changing its position.
-  ///
-  /// @param header decides whether there is a tag, so it must come from the catalog or an authentic
-  ///   manifest, never from the shard
   public static BlockStatus verify(
       ByteBuffer block, ShardHeader header, int blockNumber, ClusterKey key) {
     var status = verifyChecksum(block, header, blockNumber);
-    if (status != BlockStatus.GOOD || !header.isTagged()) {
+    if (status != BlockStatus.GOOD) {
       return status;
     }
     var bytes = block.slice();
@@ -108,8 +100,7 @@ public final class ShardBlock {
     if (head.getInt(PAYLOAD_LENGTH_OFFSET) != payloadBytes) {
       return BlockStatus.WRONG_LENGTH;
     }
-    boolean reservedZero = head.get(M_OFFSET + 1) == 0 && (header.isTagged() || isTagZero(head));
-    return reservedZero ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
+    return head.get(M_OFFSET + 1) == 0 ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
   }
 
   /// The shard that a block claims to belong to.
@@ -126,12 +117,6 @@ public final class ShardBlock {
             WriteId.read(source, offset + WRITE_ID_OFFSET),
             Byte.toUnsignedInt(source[offset + INDEX_OFFSET]))
         : null;
-  }
-
-  private static boolean isTagZero(ByteBuffer head) {
-    return head.getLong(TAG_OFFSET) == 0
-        && head.getLong(TAG_OFFSET + 8) == 0
-        && head.getLong(TAG_OFFSET + 16) == 0;
   }
 
   /// @param block starts at index 0

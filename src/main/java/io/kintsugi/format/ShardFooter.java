@@ -30,7 +30,7 @@ public final class ShardFooter {
     /// The checksum matches but the key is unknown. This indicates neither damage nor health.
     record UnknownKey(int keyId) implements Decoded {}
 
-    /// The footer is authentic but uses a newer format. This is not damage.
+    /// The footer is authentic but uses an unknown format. This is not damage.
     record UnknownFormat() implements Decoded {}
 
     record Malformed(String reason) implements Decoded {}

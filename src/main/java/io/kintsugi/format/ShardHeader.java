@@ -7,7 +7,6 @@ import java.util.zip.CRC32C;
 
 /// The first 128 bytes of a shard: its identity and the lengths of its blocks and footer.
 public record ShardHeader(
-    ShardFormat format,
     WriteId writeId,
     int index,
     int k,
@@ -17,6 +16,10 @@ public record ShardHeader(
     int lastCellBytes,
     int footerBytes) {
   public static final int BYTES = 128;
+
+  /// The format number in the header and in the manifest. Shards with any other are not read.
+  public static final int FORMAT = 2;
+
   public static final int MATRIX = 1;
 
   private static final byte[] MAGIC = "KTSGSHRD".getBytes(StandardCharsets.US_ASCII);
@@ -49,10 +52,8 @@ public record ShardHeader(
     BAD_FIELDS
   }
 
-  public static ShardHeader of(
-      ShardFormat format, WriteId writeId, int index, StripeLayout layout, int footerBytes) {
+  public static ShardHeader of(WriteId writeId, int index, StripeLayout layout, int footerBytes) {
     return new ShardHeader(
-        format,
         writeId,
         index,
         layout.geometry().k(),
@@ -61,10 +62,6 @@ public record ShardHeader(
         layout.stripes(),
         layout.lastCellBytes(),
         footerBytes);
-  }
-
-  public boolean isTagged() {
-    return format == ShardFormat.TAGGED;
   }
 
   public ErasureGeometry geometry() {
@@ -83,7 +80,7 @@ public record ShardHeader(
   /// Returns the header of another shard of the same write.
   public ShardHeader withIndex(int otherIndex) {
     return new ShardHeader(
-        format, writeId, otherIndex, k, m, segmentBytes, blocks, lastCellBytes, footerBytes);
+        writeId, otherIndex, k, m, segmentBytes, blocks, lastCellBytes, footerBytes);
   }
 
   public byte[] encode() {
@@ -97,7 +94,7 @@ public record ShardHeader(
 
   private byte[] encodeInto(byte[] target) {
     var bytes = ByteBuffer.wrap(target);
-    bytes.put(MAGIC).putShort((short) format.number());
+    bytes.put(MAGIC).putShort((short) FORMAT);
     bytes.put((byte) index).put((byte) k).put((byte) m).put((byte) MATRIX).putShort((short) 0);
     bytes.putLong(writeId.session()).putLong(writeId.counter());
     bytes
@@ -121,15 +118,13 @@ public record ShardHeader(
     if (bytes.getInt(CHECKSUM_OFFSET) != checksum(source, offset)) {
       return new Decoded.Invalid(Problem.BAD_CHECKSUM);
     }
-    var format = ShardFormat.find(bytes.getShort(8));
-    if (format == null || bytes.get(13) != MATRIX) {
+    if (bytes.getShort(8) != FORMAT || bytes.get(13) != MATRIX) {
       return new Decoded.Invalid(Problem.UNKNOWN_FORMAT);
     }
-    return decodeFields(format, source, offset, bytes);
+    return decodeFields(source, offset, bytes);
   }
 
-  private static Decoded decodeFields(
-      ShardFormat format, byte[] source, int offset, ByteBuffer bytes) {
+  private static Decoded decodeFields(byte[] source, int offset, ByteBuffer bytes) {
     int index = bytes.get(10);
     int k = bytes.get(11);
     int m = bytes.get(12);
@@ -151,7 +146,7 @@ public record ShardHeader(
     }
     var id = WriteId.read(source, offset + 16);
     return new Decoded.Ok(
-        new ShardHeader(format, id, index, k, m, segmentBytes, blocks, lastCellBytes, footerBytes));
+        new ShardHeader(id, index, k, m, segmentBytes, blocks, lastCellBytes, footerBytes));
   }
 
   /// Returns the position of the first non-zero byte relative to `offset`, or -1. `length` is at

@@ -10,7 +10,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.object.read.BlockDigestCache;
 import io.kintsugi.object.read.HedgedReadController;
 import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.support.BucketConfigCache;
@@ -84,12 +83,7 @@ public final class ObjectVerticle extends VerticleBase {
 
     var readers =
         new ObjectReaderFactory(
-            env,
-            origins,
-            hedging,
-            key,
-            new BlockDigestCache(env),
-            config().getBoolean("verifyLocalTags", true));
+            env, origins, hedging, key, config().getBoolean("verifyLocalTags", true));
     var writers =
         new SegmentWriterContext(
             env,

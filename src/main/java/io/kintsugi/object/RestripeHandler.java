@@ -36,7 +36,6 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.SegmentManifest;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -123,12 +122,11 @@ final class RestripeHandler {
   private boolean isUnneeded(RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
     var segment = request.segment();
     var layout = segment.layout();
-    boolean current = segment.format() == ShardFormat.CURRENT.number();
     if (bucket.strategy() != PlacementStrategy.REPLICATED) {
-      return current && layout.equals(targetLayout) && !isConcentrated(segment);
+      return layout.equals(targetLayout) && !isConcentrated(segment);
     }
     int copies = layout.k() == 1 ? segment.locations().size() : layout.shards();
-    return targetLayout.shards() < copies || (current && targetLayout.shards() == copies);
+    return targetLayout.shards() <= copies;
   }
 
   /// Returns whether one node or zone holds too many shards, as after a single node became a

@@ -96,7 +96,6 @@ final class PolicyValidator {
         old.queueCapacity(),
         orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
         orElse(change.throttleMbps(), old.effectiveThrottleMbps()),
-        orElse(change.rewriteUntagged(), old.rewritesUntagged()),
         orElse(change.restripePaused(), old.pausesRestripes()));
   }
 
@@ -134,7 +133,6 @@ final class PolicyValidator {
         orElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis(),
         old.throttleMbps(),
-        old.rewriteUntagged(),
         old.restripePaused());
   }
 

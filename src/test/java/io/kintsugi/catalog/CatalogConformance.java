@@ -82,7 +82,6 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.format.ShardFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -315,8 +314,7 @@ abstract class CatalogConformance {
             digest,
             List.of(digest),
             200,
-            locations,
-            ShardFormat.CURRENT.number()));
+            locations));
   }
 
   private CommitObject commitRequest(String key, WritePrecondition condition) {

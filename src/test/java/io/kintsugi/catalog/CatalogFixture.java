@@ -23,7 +23,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
@@ -245,8 +244,7 @@ public final class CatalogFixture implements AutoCloseable {
         "ab".repeat(32),
         digests,
         sizeBytes + 5000,
-        locations,
-        ShardFormat.CURRENT.number());
+        locations);
   }
 
   static Segment withLocations(Segment segment, List<ShardLocation> locations) {

@@ -400,7 +400,7 @@ class CatalogOutageIT {
   void pauseDequeuesRestripesButStillCountsThem() {
     putNarrowSegment("k");
     var running = restripesOn(5);
-    var paused = new EnqueueRestripes(null, 1_000, running.candidates(), false, true);
+    var paused = new EnqueueRestripes(null, 1_000, running.candidates(), true);
     assertThat(catalog.call(ENQUEUE_RESTRIPES, running).enqueued()).isEqualTo(1);
     var page = catalog.call(ENQUEUE_RESTRIPES, paused);
     assertThat(page.enqueued()).isZero();

@@ -13,7 +13,6 @@ import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.PackName;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -65,7 +64,7 @@ class ExtractorTest {
 
   private ObjectChanges.ObjectCommitted writeUnjournaled(String bucket, String key, String content)
       throws IOException {
-    return store.writeShards(bucket, key, content, ShardFormat.TAGGED);
+    return store.writeShards(bucket, key, content);
   }
 
   private void edit(int disk, Consumer<byte[]> change) throws IOException {
@@ -174,25 +173,20 @@ class ExtractorTest {
   }
 
   @Test
-  void forgedBlockIsReplacedFromParityInEveryFormatWithAndWithoutKey() throws IOException {
-    for (var format : ShardFormat.values()) {
-      store = new SyntheticStore(directory.resolve(format.name()), "cluster");
-      store.createBucket("b", null);
-      store.journal(ChangeKind.OBJECT_COMMITTED, store.writeShards("b", "k", "original", format));
-      forge(0);
-      for (var environment : List.of(WITH_KEY, Map.<String, String>of())) {
-        var run =
-            ExtractRun.of(store.disks, Files.createTempDirectory(directory, "out"), environment)
-                .expectExit(0);
-        assertThat(contents(run)).isEqualTo(Map.of("k", "original"));
-        assertThat(run.result().err().contains("not authenticated"))
-            .isEqualTo(environment.isEmpty());
-      }
-      forge(1);
-      assertThat(extract().expectExit(3).result().err()).contains("Not restored: b/k");
-      assertThat(target.resolve("b")).doesNotExist();
-      assertThat(Extractor.reportPath(target)).content().contains("DATA_MISSING");
+  void forgedBlockIsReplacedFromParityWithAndWithoutKey() throws IOException {
+    store.put("b", "k", "original");
+    forge(0);
+    for (var environment : List.of(WITH_KEY, Map.<String, String>of())) {
+      var run =
+          ExtractRun.of(store.disks, Files.createTempDirectory(directory, "out"), environment)
+              .expectExit(0);
+      assertThat(contents(run)).isEqualTo(Map.of("k", "original"));
+      assertThat(run.result().err().contains("not authenticated")).isEqualTo(environment.isEmpty());
     }
+    forge(1);
+    assertThat(extract().expectExit(3).result().err()).contains("Not restored: b/k");
+    assertThat(target.resolve("b")).doesNotExist();
+    assertThat(Extractor.reportPath(target)).content().contains("DATA_MISSING");
   }
 
   @Test
@@ -334,7 +328,7 @@ class ExtractorTest {
     var layout = new StripeLayout(new ErasureGeometry(1, 0), StripeLayout.MAX_SEGMENT_BYTES);
     for (var path : List.of(new PackName(1, 2).path(), new JournalFileName(7, 2, false).path())) {
       try (var file = new RandomAccessFile(disk.resolve(path).toFile(), "rw")) {
-        file.write(ShardHeader.of(ShardFormat.TAGGED, new WriteId(1, 1), 0, layout, 100).encode());
+        file.write(ShardHeader.of(new WriteId(1, 1), 0, layout, 100).encode());
         file.setLength(1L << 40);
       }
     }

@@ -23,7 +23,6 @@ import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import java.io.IOException;
@@ -93,19 +92,18 @@ final class SyntheticStore {
   }
 
   ObjectChanges.ObjectCommitted put(String bucket, String key, String content) throws IOException {
-    var commit = writeShards(bucket, key, content, ShardFormat.TAGGED);
+    var commit = writeShards(bucket, key, content);
     journal(ChangeKind.OBJECT_COMMITTED, commit);
     return commit;
   }
 
   /// Writes a 2+1 segment, and returns the change that would commit it.
-  ObjectChanges.ObjectCommitted writeShards(
-      String bucket, String key, String content, ShardFormat format) throws IOException {
+  ObjectChanges.ObjectCommitted writeShards(String bucket, String key, String content)
+      throws IOException {
     var data = content.getBytes(UTF_8);
     var id = new WriteId(SESSION, ++counter);
     var draft =
         new PartialManifest(
-            format,
             id,
             bucket,
             key,
@@ -145,8 +143,7 @@ final class SyntheticStore {
             ShardDigest.ofFooter(footer),
             hashes,
             0,
-            List.of(),
-            format.number());
+            List.of());
     var info = new StoredObjectInfo(data.length, etag, null, Map.of(), Map.of(), now, Map.of());
     return new ObjectChanges.ObjectCommitted(
         bucket, key, id.toString(), info, List.of(segment), true, List.of());

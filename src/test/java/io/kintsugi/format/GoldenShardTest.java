@@ -18,18 +18,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class GoldenShardTest {
   @ParameterizedTest
   @CsvSource({
-    "UNTAGGED, 1, 2, 0, 0",
-    "UNTAGGED, 1, 2, 0, 2",
-    "UNTAGGED, 1, 2, 1000, 0",
-    "UNTAGGED, 1, 2, 1000, 1",
-    "UNTAGGED, 6, 2, 131073, 5",
-    "UNTAGGED, 6, 2, 131073, 7",
-    "TAGGED, 1, 2, 1000, 1",
-    "TAGGED, 6, 2, 131073, 7"
+    "1, 2, 0, 0",
+    "1, 2, 0, 2",
+    "1, 2, 1000, 0",
+    "1, 2, 1000, 1",
+    "6, 2, 131073, 5",
+    "6, 2, 131073, 7"
   })
-  void shardsMatchGoldenFiles(ShardFormat format, int k, int m, int size, int index) {
-    var directory = format == ShardFormat.TAGGED ? "tagged/" : "";
-    var golden = readGolden(directory + "%d-%d-%d.%02d".formatted(k, m, size, index));
+  void shardsMatchGoldenFiles(int k, int m, int size, int index) {
+    var golden = readGolden("%d-%d-%d.%02d".formatted(k, m, size, index));
     var geometry = new ErasureGeometry(k, m);
     var result =
         ShardChecker.check(
@@ -39,7 +36,7 @@ final class GoldenShardTest {
             golden);
     assertThat(result.defects()).isEmpty();
     assertThat(result.status()).isEqualTo(ShardCheckStatus.HEALTHY);
-    var draft = ShardSamples.draft(format, ShardSamples.WRITE, geometry, size);
+    var draft = ShardSamples.draft(ShardSamples.WRITE, geometry, size);
     assertThat(Objects.requireNonNull(result.manifest()).draft()).isEqualTo(draft);
     assertThat(ShardSamples.shardFiles(draft, ShardSamples.data(size), ShardSamples.KEY).get(index))
         .isEqualTo(golden);

@@ -10,8 +10,7 @@ import org.junit.jupiter.api.Test;
 class PackRecordTest {
   private static final WriteId ID = new WriteId(0x0123456789abcdefL, 7);
   private static final ShardHeader HEADER =
-      ShardHeader.of(
-          ShardFormat.TAGGED, ID, 1, new StripeLayout(new ErasureGeometry(2, 1), 1000), 700);
+      ShardHeader.of(ID, 1, new StripeLayout(new ErasureGeometry(2, 1), 1000), 700);
   private static final StoragePaths.ShardName NAME =
       new StoragePaths.ShardName(ID, 1, new WriteId(9, 9));
 

@@ -194,11 +194,12 @@ final class SegmentManifestTest {
   }
 
   @Test
-  void reportsNewerFormatAsUnknown() {
-    String newer =
-        json(sealed(draft("a/b", Attributes.NONE))).replace("{\"format\":2", "{\"format\":3");
-    assertThatThrownBy(() -> read(newer))
-        .isInstanceOf(CanonicalJsonReader.UnknownFormatException.class);
+  void reportsOtherFormatsAsUnknown() {
+    var json = json(sealed(draft("a/b", Attributes.NONE)));
+    for (int format : new int[] {1, 3}) {
+      assertThatThrownBy(() -> read(json.replace("{\"format\":2", "{\"format\":" + format)))
+          .isInstanceOf(CanonicalJsonReader.UnknownFormatException.class);
+    }
   }
 
   @Test

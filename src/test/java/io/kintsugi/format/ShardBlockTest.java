@@ -1,7 +1,5 @@
 package io.kintsugi.format;
 
-import static io.kintsugi.format.ShardFormat.TAGGED;
-import static io.kintsugi.format.ShardFormat.UNTAGGED;
 import static io.kintsugi.format.ShardSamples.KEY;
 import static io.kintsugi.format.ShardSamples.OTHER_WRITE;
 import static io.kintsugi.format.ShardSamples.WRITE;
@@ -14,8 +12,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 final class ShardBlockTest {
   private static final int PAYLOAD = 100;
@@ -25,47 +21,42 @@ final class ShardBlockTest {
 
   private record Position(WriteId writeId, int index, int k, int m, int number) {
     /// Describes a shard that ends with this block.
-    ShardHeader header(ShardFormat format, int payloadBytes) {
+    ShardHeader header(int payloadBytes) {
       long segmentBytes = (long) k * (number * StripeLayout.PAYLOAD_BYTES + payloadBytes);
       var layout = new StripeLayout(new ErasureGeometry(k, m), segmentBytes);
-      return ShardHeader.of(format, writeId, index, layout, 500);
+      return ShardHeader.of(writeId, index, layout, 500);
     }
   }
 
-  private static byte[] block(ShardFormat format, Position position, ClusterKey key) {
+  private static byte[] block(Position position, ClusterKey key) {
     var bytes = new byte[OFFSET + LENGTH + 5];
     System.arraycopy(ShardSamples.data(PAYLOAD), 0, bytes, OFFSET + 64, PAYLOAD);
-    ShardBlock.encodeHeader(
-        bytes, OFFSET, position.header(format, PAYLOAD), position.number(), key);
+    ShardBlock.encodeHeader(bytes, OFFSET, position.header(PAYLOAD), position.number(), key);
     return bytes;
   }
 
-  private static byte[] block(ShardFormat format) {
-    return block(format, POSITION, KEY);
+  private static byte[] block() {
+    return block(POSITION, KEY);
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void layoutMatchesSpecification(ShardFormat format) {
-    assertThat(HexFormat.of().formatHex(block(format), OFFSET + 4, OFFSET + 64))
+  @Test
+  void layoutMatchesSpecification() {
+    assertThat(HexFormat.of().formatHex(block(), OFFSET + 4, OFFSET + 64))
         .isEqualTo(
             "4b54424b" // KTBK
                 + "0000000000000009" // number
                 + "0123456789abcdeffedcba9876543210"
                 + "03040200" // index, k, m
                 + "00000064" // payload bytes
-                + (format == TAGGED
-                    ? "89f892040a9e098cb86fa5b6a291969615ffbc5a457068df"
-                    : "00".repeat(24)));
+                + "89f892040a9e098cb86fa5b6a291969615ffbc5a457068df"); // tag
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void detectsMisplacedBlock(ShardFormat format) {
-    var bytes = block(format);
-    assertThat(verify(bytes, format, POSITION)).isEqualTo(BlockStatus.GOOD);
+  @Test
+  void detectsMisplacedBlock() {
+    var bytes = block();
+    assertThat(verify(bytes, POSITION)).isEqualTo(BlockStatus.GOOD);
     assertThat(otherPositions())
-        .map(position -> verify(bytes, format, position))
+        .map(position -> verify(bytes, position))
         .containsExactly(
             BlockStatus.WRONG_WRITE,
             BlockStatus.WRONG_INDEX,
@@ -73,53 +64,46 @@ final class ShardBlockTest {
             BlockStatus.WRONG_GEOMETRY,
             BlockStatus.WRONG_NUMBER);
     var shorter = ByteBuffer.wrap(bytes, OFFSET, LENGTH - 1);
-    assertThat(ShardBlock.verify(shorter, POSITION.header(format, PAYLOAD), 9, KEY))
+    assertThat(ShardBlock.verify(shorter, POSITION.header(PAYLOAD), 9, KEY))
         .isEqualTo(BlockStatus.WRONG_LENGTH);
-    assertThat(ShardBlock.verify(shorter, POSITION.header(format, PAYLOAD - 1), 9, KEY))
+    assertThat(ShardBlock.verify(shorter, POSITION.header(PAYLOAD - 1), 9, KEY))
         .isEqualTo(BlockStatus.BAD_CHECKSUM);
   }
 
   @Test
   void detectsInvalidHeaderDespiteValidChecksum() {
-    var length = block(UNTAGGED);
+    var length = block();
     length[OFFSET + 39]++;
-    assertThat(verify(withUpdatedChecksum(length), UNTAGGED, POSITION))
-        .isEqualTo(BlockStatus.WRONG_LENGTH);
-    for (int reserved : new int[] {35, 40, 47, 48, 55, 56, 63}) {
-      var bytes = block(UNTAGGED);
-      bytes[OFFSET + reserved] = 1;
-      assertThat(verify(withUpdatedChecksum(bytes), UNTAGGED, POSITION))
-          .isEqualTo(BlockStatus.BAD_RESERVED);
-    }
+    assertThat(verify(withUpdatedChecksum(length), POSITION)).isEqualTo(BlockStatus.WRONG_LENGTH);
+    var reserved = block();
+    reserved[OFFSET + 35] = 1;
+    assertThat(verify(withUpdatedChecksum(reserved), POSITION)).isEqualTo(BlockStatus.BAD_RESERVED);
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void detectsBitFlips(ShardFormat format) {
+  @Test
+  void detectsBitFlips() {
     for (int bit = 0; bit < LENGTH * 8; bit++) {
-      var bytes = block(format);
+      var bytes = block();
       bytes[OFFSET + bit / 8] ^= (byte) (1 << bit % 8);
-      assertThat(verify(bytes, format, POSITION))
-          .isIn(BlockStatus.BAD_CHECKSUM, BlockStatus.BAD_MAGIC);
+      assertThat(verify(bytes, POSITION)).isIn(BlockStatus.BAD_CHECKSUM, BlockStatus.BAD_MAGIC);
     }
   }
 
   @Test
   void tagDetectsEveryBitFlipBehindValidChecksum() {
     for (int bit = 40 * 8; bit < LENGTH * 8; bit++) {
-      var bytes = block(TAGGED);
+      var bytes = block();
       bytes[OFFSET + bit / 8] ^= (byte) (1 << bit % 8);
-      assertThat(verify(withUpdatedChecksum(bytes), TAGGED, POSITION))
-          .isEqualTo(BlockStatus.NOT_AUTHENTIC);
+      assertThat(verify(withUpdatedChecksum(bytes), POSITION)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
     }
   }
 
   @Test
   void tagIsBoundToPosition() {
     for (var other : otherPositions()) {
-      var relabeled = block(TAGGED, other, KEY);
-      System.arraycopy(block(TAGGED), OFFSET, relabeled, OFFSET, 40);
-      assertThat(verify(withUpdatedChecksum(relabeled), TAGGED, POSITION))
+      var relabeled = block(other, KEY);
+      System.arraycopy(block(), OFFSET, relabeled, OFFSET, 40);
+      assertThat(verify(withUpdatedChecksum(relabeled), POSITION))
           .as("%s", other)
           .isEqualTo(BlockStatus.NOT_AUTHENTIC);
     }
@@ -127,18 +111,16 @@ final class ShardBlockTest {
 
   @Test
   void rejectsStrippedTagAndTagOfAnotherCluster() {
-    var stripped = block(TAGGED);
+    var stripped = block();
     BlockForgery.stripTag(stripped, OFFSET);
-    assertThat(stripped).isEqualTo(block(UNTAGGED));
-    assertThat(verify(stripped, TAGGED, POSITION)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
-    assertThat(verify(block(TAGGED, POSITION, ShardSamples.OTHER_KEY), TAGGED, POSITION))
+    assertThat(verify(stripped, POSITION)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
+    assertThat(verify(block(POSITION, ShardSamples.OTHER_KEY), POSITION))
         .isEqualTo(BlockStatus.NOT_AUTHENTIC);
   }
 
   @Test
   void rejectsZeroedBlock() {
-    assertThat(verify(new byte[OFFSET + LENGTH], TAGGED, POSITION))
-        .isEqualTo(BlockStatus.BAD_MAGIC);
+    assertThat(verify(new byte[OFFSET + LENGTH], POSITION)).isEqualTo(BlockStatus.BAD_MAGIC);
   }
 
   private static List<Position> otherPositions() {
@@ -150,12 +132,9 @@ final class ShardBlockTest {
         new Position(WRITE, 3, 4, 2, 8));
   }
 
-  private static BlockStatus verify(byte[] bytes, ShardFormat format, Position position) {
+  private static BlockStatus verify(byte[] bytes, Position position) {
     return ShardBlock.verify(
-        ByteBuffer.wrap(bytes, OFFSET, LENGTH),
-        position.header(format, PAYLOAD),
-        position.number(),
-        KEY);
+        ByteBuffer.wrap(bytes, OFFSET, LENGTH), position.header(PAYLOAD), position.number(), KEY);
   }
 
   private static byte[] withUpdatedChecksum(byte[] bytes) {

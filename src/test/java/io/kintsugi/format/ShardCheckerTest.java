@@ -244,10 +244,11 @@ final class ShardCheckerTest {
         .isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
-  @Test
-  void newerHeaderFormatYieldsUnknownStatus() {
+  @ParameterizedTest
+  @ValueSource(bytes = {1, 3})
+  void otherHeaderFormatIsNeverHealthy(byte format) {
     var file = SMALL.clone();
-    file[9] = 3;
+    file[9] = format;
     file[1000] = 1;
     var checksum = new CRC32C();
     checksum.update(file, 0, 124);
@@ -298,9 +299,7 @@ final class ShardCheckerTest {
   void capsDefectListButCountsAll() {
     var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
-    var header =
-        ShardHeader.of(
-            ShardFormat.TAGGED, WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
+    var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
     var checker = new ShardChecker(Depth.DEEP, ExpectedShard.of(header), KEYS, header.fileBytes());
     var zeros = new byte[ShardChecker.MAX_READ_BYTES];
     checker.accept(header.encodePadded(), 0, 4096);

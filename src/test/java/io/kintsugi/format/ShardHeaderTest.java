@@ -13,11 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class ShardHeaderTest {
   private static final ShardHeader HEADER =
       ShardHeader.of(
-          ShardFormat.TAGGED,
-          ShardSamples.WRITE,
-          7,
-          new StripeLayout(new ErasureGeometry(6, 2), 131_073),
-          1234);
+          ShardSamples.WRITE, 7, new StripeLayout(new ErasureGeometry(6, 2), 131_073), 1234);
 
   @Test
   void layoutMatchesSpecification() {
@@ -59,6 +55,7 @@ final class ShardHeaderTest {
   @ParameterizedTest
   @CsvSource({
     "9, 0, UNKNOWN_FORMAT",
+    "9, 1, UNKNOWN_FORMAT",
     "9, 3, UNKNOWN_FORMAT",
     "13, 2, UNKNOWN_FORMAT",
     "10, 8, BAD_FIELDS",
@@ -88,8 +85,7 @@ final class ShardHeaderTest {
 
   @Test
   void constructorRejectsInconsistentFields() {
-    assertThatThrownBy(
-            () -> new ShardHeader(ShardFormat.TAGGED, ShardSamples.WRITE, 0, 1, 0, 10, 1, 9, 500))
+    assertThatThrownBy(() -> new ShardHeader(ShardSamples.WRITE, 0, 1, 0, 10, 1, 9, 500))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> HEADER.withIndex(8)).isInstanceOf(IllegalArgumentException.class);
   }

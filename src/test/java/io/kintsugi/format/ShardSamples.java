@@ -36,13 +36,7 @@ final class ShardSamples {
   }
 
   static PartialManifest draft(WriteId writeId, ErasureGeometry geometry, long size) {
-    return draft(ShardFormat.CURRENT, writeId, geometry, size);
-  }
-
-  static PartialManifest draft(
-      ShardFormat format, WriteId writeId, ErasureGeometry geometry, long size) {
     return new PartialManifest(
-        format,
         writeId,
         "photos",
         "2026/Ausflug/Bär \"1\".jpg",

@@ -7,7 +7,6 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -26,15 +25,9 @@ public final class HealFixture {
 
   /// Places the shards in order on `disk-a`, `disk-b` and so on.
   public static StoredSegment segment(ErasureLayout layout, int sizeBytes, long counter) {
-    return segment(ShardFormat.CURRENT, layout, sizeBytes, counter);
-  }
-
-  public static StoredSegment segment(
-      ShardFormat format, ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
     return StoredSegment.create(
-        format,
         new WriteId(0x1234, counter),
         "photos",
         "key-" + counter,

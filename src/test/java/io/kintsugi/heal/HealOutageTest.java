@@ -175,7 +175,6 @@ class HealOutageTest {
             100,
             time.toMillis(),
             null,
-            null,
             null);
     services.policy.publish(services.env());
   }

@@ -174,7 +174,7 @@ class HealSchedulerTimingTest {
   /// Starts the healer with a 10 MB/s throttle and reports client load that lasts two seconds.
   private void startUnderLoad(long requestMillis) throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 10L, null, null);
+        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 10L, null);
     await(vertx.deployVerticle(verticle));
     Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     services.env().bus().publish(ObjectContract.LOAD_REPORTED, new LoadReported(requestMillis));

@@ -129,7 +129,6 @@ class HealSimulationTest {
             100,
             null,
             throttleMbps,
-            null,
             null);
     simulation.run(services.policy::publish);
   }

@@ -26,7 +26,6 @@ import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.FakeServicesVerticle;
@@ -54,7 +53,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the heal service against a fake catalog and fake origins that hold real shards (A5, A6,
@@ -157,10 +155,9 @@ class HealVerticleTest {
         .contains(HealFixture.readBack(services.catalog.segment(stored), 0));
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void healReproducesEitherFormatDespiteForgedParity(ShardFormat format) throws Exception {
-    var stored = services.store(HealFixture.segment(format, new ErasureLayout(4, 2), SIZE, 1));
+  @Test
+  void healReproducesShardDespiteForgedParity() throws Exception {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
     deleteShards(stored, 0);
     var forged = stored.files().get(4).clone();
     BlockForgery.forgePayload(forged, StripeLayout.FILE_HEADER_BYTES);

@@ -608,7 +608,7 @@ class EncryptionIT {
   }
 
   @Test
-  void strippedTagsAreNotAcceptedAsOldFormat() throws Exception {
+  void shardOfAnotherFormatWithoutTagsIsNotServed() throws Exception {
     var body = NodeS3Client.randomBytes(4, FORGED_BYTES);
     edit(
         putForForgery("stripped", Mode.PLAIN, body).getFirst(),

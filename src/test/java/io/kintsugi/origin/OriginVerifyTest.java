@@ -399,7 +399,7 @@ class OriginVerifyTest {
   @Test
   void scansAndHealsShareTheThrottleWhileClientsAreBusy() throws Exception {
     var policy = new FakePolicyService();
-    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null, null);
+    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null);
     fixture.publish(PolicyContract.POLICIES_CHANGED, policy.policies());
     fixture.publish(ObjectContract.LOAD_REPORTED, new ObjectContract.LoadReported(1_000));
 

@@ -16,7 +16,7 @@ public final class BlockForgery {
     updateChecksum(file, offset);
   }
 
-  /// Makes the block at `offset` look like one of format 1.
+  /// Zeroes the tag of the block at `offset`.
   public static void stripTag(byte[] file, int offset) {
     Arrays.fill(file, offset + 40, offset + StripeLayout.BLOCK_HEADER_BYTES, (byte) 0);
     updateChecksum(file, offset);

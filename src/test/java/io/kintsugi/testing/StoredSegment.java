@@ -13,7 +13,6 @@ import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
@@ -43,23 +42,9 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
       int sizeBytes,
       List<String> origins,
       String incarnation) {
-    return create(
-        ShardFormat.CURRENT, writeId, bucket, key, layout, sizeBytes, origins, incarnation);
-  }
-
-  public static StoredSegment create(
-      ShardFormat format,
-      WriteId writeId,
-      String bucket,
-      String key,
-      ErasureLayout layout,
-      int sizeBytes,
-      List<String> origins,
-      String incarnation) {
     var geometry = new ErasureGeometry(layout.k(), layout.m());
     var draft =
         new PartialManifest(
-            format,
             writeId,
             bucket,
             key,
@@ -100,8 +85,7 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             ShardDigest.ofFooter(footer),
             checksums,
             files.getFirst().length,
-            locations,
-            format.number());
+            locations);
     var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED);
     return new StoredSegment(row, files);
   }

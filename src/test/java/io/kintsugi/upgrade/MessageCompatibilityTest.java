@@ -17,7 +17,7 @@ import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamFrame;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.OriginMarker;
-import io.kintsugi.format.ShardFormat;
+import io.kintsugi.format.ShardHeader;
 import io.kintsugi.upgrade.PreviousRelease.Incompatibility;
 import io.vertx.core.json.JsonObject;
 import java.util.Arrays;
@@ -99,10 +99,7 @@ class MessageCompatibilityTest {
     describer.addValues("snapshot tables", (List<?>) requireNonNull(tables.get(null)));
     describer.addValues("journal record format", JournalRecord.FORMATS);
     describer.addValues("marker format", List.of(OriginMarker.FORMAT));
-    describer.addValues(
-        "readable shard formats",
-        Arrays.stream(ShardFormat.values()).map(ShardFormat::number).toList());
-    describer.addValues("written shard format", List.of(ShardFormat.CURRENT.number()));
+    describer.addValues("shard format", List.of(ShardHeader.FORMAT));
     describer.addValues("stream frames", List.of(StreamFrame.Kind.values()));
     describer.addValues(
         "Raft commands",

@@ -52,7 +52,7 @@ final class DurabilityCalculation {
   /// A page ends after `$2` placements, but never within a group of versions.
   private static final String GROUPS =
       """
-      SELECT group_id, bucket_id, placement_ids, versions, size_bytes, untagged_bytes
+      SELECT group_id, bucket_id, placement_ids, versions, size_bytes
         FROM (SELECT *, sum(cardinality(placement_ids)) OVER (ORDER BY group_id ROWS UNBOUNDED PRECEDING)
                           - cardinality(placement_ids) AS before
                 FROM version_count WHERE group_id > $1 ORDER BY group_id LIMIT $2) page
@@ -256,7 +256,6 @@ final class DurabilityCalculation {
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
     long bytes;
-    long untaggedBytes;
     AwaitingUpload awaitingUpload = AwaitingUpload.NONE;
     int nodeLosses = Integer.MAX_VALUE;
     int zoneLosses = Integer.MAX_VALUE;
@@ -281,7 +280,6 @@ final class DurabilityCalculation {
       long versions = group.getLong("versions");
       objects += versions;
       bytes += group.getLong("size_bytes");
-      untaggedBytes += group.getLong("untagged_bytes");
       objectsByRedundancy.merge(Math.max(-1, domainLosses), versions, Long::sum);
       if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
         boolean onlyDeferred =
@@ -311,7 +309,6 @@ final class DurabilityCalculation {
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),
           encryptsByDefault,
-          untaggedBytes,
           awaitingUpload);
     }
 

@@ -34,8 +34,7 @@ final class RecountStatement {
                concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
                  (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
                                     ORDER BY origin_id COLLATE "C")
-                    FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement,
-               CASE WHEN s.live AND s.format = 1 THEN s.size_bytes ELSE 0 END AS untagged_bytes
+                    FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement
           FROM owner o, LATERAL (%s) s, LATERAL (
             SELECT string_agg(copies, ' ' ORDER BY copies) AS shards, max(length) AS length FROM (
               SELECT max(length) AS length, string_agg(origin_id || '/' || origin_incarnation ||
@@ -47,26 +46,24 @@ final class RecountStatement {
                GROUP BY shard_index) shard) l
          WHERE s.live OR l.shards IS NOT NULL
         UNION ALL
-        SELECT o.owner_id, false, length, 'dead ' || origin_id || '/' || origin_incarnation, 0
+        SELECT o.owner_id, false, length, 'dead ' || origin_id || '/' || origin_incarnation
           FROM owner o, LATERAL (
             SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
              ORDER BY shard_index) g
       ), held AS MATERIALIZED (
         SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
-               count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes,
-               sum(untagged_bytes)::bigint AS untagged_bytes
+               count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
           FROM placed GROUP BY owner_id, placement, live
       ), current AS MATERIALIZED (
         SELECT h.*, v.bucket_id, coalesce(v.size_bytes, 0) AS size_bytes,
                md5(int4send(v.bucket_id) || array_send(live_ids))::uuid AS group_id
-          FROM (SELECT owner_id, sum(untagged_bytes)::bigint AS untagged_bytes,
+          FROM (SELECT owner_id,
                        coalesce(array_agg(placement_id) FILTER (WHERE live), '{}') AS live_ids,
                        array_remove(array_agg(placement_id), NULL) AS placement_ids,
                        array_remove(array_agg(segments), NULL) AS segments,
                        array_remove(array_agg(shard_bytes), NULL) AS shard_bytes
-                  FROM (SELECT owner_id, placement_id, live, segments, shard_bytes, untagged_bytes
-                          FROM held
-                        UNION ALL SELECT owner_id, NULL, false, NULL, NULL, 0 FROM owner
+                  FROM (SELECT owner_id, placement_id, live, segments, shard_bytes FROM held
+                        UNION ALL SELECT owner_id, NULL, false, NULL, NULL FROM owner
                         ORDER BY owner_id, placement_id) sorted
                  GROUP BY owner_id) h
           LEFT JOIN LATERAL (
@@ -79,15 +76,15 @@ final class RecountStatement {
         DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
           SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))
       ), saved_owners AS (
-        INSERT INTO counted_owner (owner_id, size_bytes, untagged_bytes, group_id, bucket_id,
+        INSERT INTO counted_owner (owner_id, size_bytes, group_id, bucket_id,
                                    placement_ids, segments, shard_bytes)
-        SELECT owner_id, size_bytes, untagged_bytes, group_id, bucket_id,
+        SELECT owner_id, size_bytes, group_id, bucket_id,
                placement_ids, segments, shard_bytes
           FROM current WHERE bucket_id IS NOT NULL OR placement_ids <> '{}'
         ON CONFLICT (owner_id) DO UPDATE SET verified = DEFAULT, size_bytes = excluded.size_bytes,
-          untagged_bytes = excluded.untagged_bytes, group_id = excluded.group_id,
-          bucket_id = excluded.bucket_id, placement_ids = excluded.placement_ids,
-          segments = excluded.segments, shard_bytes = excluded.shard_bytes
+          group_id = excluded.group_id, bucket_id = excluded.bucket_id,
+          placement_ids = excluded.placement_ids, segments = excluded.segments,
+          shard_bytes = excluded.shard_bytes
       ), placement_total AS MATERIALIZED (
         SELECT d.placement_id, coalesce(c.placement, d.placement) AS placement,
                d.segments + coalesce(c.segments, 0) AS segments,
@@ -112,14 +109,12 @@ final class RecountStatement {
       ), version_total AS MATERIALIZED (
         SELECT d.group_id, d.bucket_id, coalesce(c.placement_ids, d.live_ids) AS placement_ids,
                d.versions + coalesce(c.versions, 0) AS versions,
-               d.size_bytes + coalesce(c.size_bytes, 0) AS size_bytes,
-               d.untagged_bytes + coalesce(c.untagged_bytes, 0) AS untagged_bytes
+               d.size_bytes + coalesce(c.size_bytes, 0) AS size_bytes
           FROM (SELECT group_id, bucket_id, max(live_ids) AS live_ids, sum(n) AS versions,
-                       sum(n * size_bytes) AS size_bytes, sum(n * untagged_bytes) AS untagged_bytes
-                  FROM (SELECT 1 AS n, group_id, bucket_id, live_ids, size_bytes, untagged_bytes
-                          FROM current
+                       sum(n * size_bytes) AS size_bytes
+                  FROM (SELECT 1 AS n, group_id, bucket_id, live_ids, size_bytes FROM current
                         UNION ALL
-                        SELECT -1, group_id, bucket_id, NULL, size_bytes, untagged_bytes
+                        SELECT -1, group_id, bucket_id, NULL, size_bytes
                           FROM previous) change
                  WHERE group_id IS NOT NULL GROUP BY group_id, bucket_id) d
           LEFT JOIN LATERAL (
@@ -128,11 +123,10 @@ final class RecountStatement {
         DELETE FROM version_count WHERE group_id = ANY (ARRAY(
           SELECT group_id FROM version_total WHERE versions = 0))
       )
-      INSERT INTO version_count
-        (group_id, bucket_id, placement_ids, versions, size_bytes, untagged_bytes)
+      INSERT INTO version_count (group_id, bucket_id, placement_ids, versions, size_bytes)
       SELECT * FROM version_total WHERE versions <> 0
       ON CONFLICT (group_id) DO UPDATE SET versions = excluded.versions,
-        size_bytes = excluded.size_bytes, untagged_bytes = excluded.untagged_bytes
+        size_bytes = excluded.size_bytes
       """
           .formatted(UploadTasks.IS_DEFERRED, OWNED_SEGMENTS);
 

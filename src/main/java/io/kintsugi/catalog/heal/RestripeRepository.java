@@ -98,17 +98,16 @@ public final class RestripeRepository {
         SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[], $7::text[])
                       AS s(origin_id, domain, usable, available_bytes, group_name)
       ), page AS MATERIALIZED (
-        SELECT write_id, owner_id, k, m, size_bytes, shard_bytes, format FROM segment
+        SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
       ), mismatched AS MATERIALIZED (
         SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
           FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
          WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s END
-            OR ($8 AND c.format = 1)
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
         SELECT write_id, 'relay', 0, 'Background', m FROM mismatched
-         WHERE (replicated OR fits) AND NOT $9
+         WHERE (replicated OR fits) AND NOT $8
          ORDER BY write_id
         ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
         RETURNING write_id
@@ -117,7 +116,7 @@ public final class RestripeRepository {
           FROM mismatched c CROSS JOIN LATERAL (
                SELECT task_id FROM heal_task t
                 WHERE t.write_id = c.write_id AND t.state = 'open' AND t.owner IS NULL
-                  AND NOT t.unrecoverable AND NOT c.replicated AND NOT $9
+                  AND NOT t.unrecoverable AND NOT c.replicated AND NOT $8
                   AND CASE WHEN c.fits
                            THEN t.cause IN ('drain', 'rebalance')
                                 OR (t.cause <> 'relay' AND t.failures > 0)
@@ -167,10 +166,9 @@ public final class RestripeRepository {
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
     var leading = toParameters(request.candidates()).values(after, request.max());
-    var values = Arrays.copyOf(leading, leading.length + 2);
-    boolean paused = Boolean.TRUE.equals(request.paused());
-    values[leading.length] = request.rewriteUntagged();
-    values[leading.length + 1] = paused;
+    var values = Arrays.copyOf(leading, leading.length + 1);
+    boolean paused = request.paused();
+    values[leading.length] = paused;
     return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
         .compose(rows -> {
           var row = rows.iterator().next();
@@ -324,7 +322,6 @@ public final class RestripeRepository {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations(),
-        segment.format());
+        segment.locations());
   }
 }

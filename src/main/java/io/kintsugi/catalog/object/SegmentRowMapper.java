@@ -35,7 +35,7 @@ public final class SegmentRowMapper {
   /// Columns of a segment `s`.
   static final String SEGMENT_COLUMNS =
       "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
-          + " s.footer_sha256, s.shard_sha256, s.shard_bytes, s.format";
+          + " s.footer_sha256, s.shard_sha256, s.shard_bytes";
 
   /// Columns of a segment `s` and one of its locations `l`.
   public static final String COLUMNS =
@@ -59,13 +59,12 @@ public final class SegmentRowMapper {
   private static final String INSERT_SEGMENTS =
       """
       INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
-                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, format,
-                           created)
-      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, f, coalesce(created, now())
+                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, created)
+      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, coalesce(created, now())
                FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
                            $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],
-                           $11::bytea[], $12::bigint[], $13::bool[], $14::int[], $15::timestamptz[])
-                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, f, created)
+                           $11::bytea[], $12::bigint[], $13::bool[], $14::timestamptz[])
+                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, created)
       """;
 
   private static final String INSERT_LOCATIONS =
@@ -82,7 +81,7 @@ public final class SegmentRowMapper {
 
   private final UnnestParameters segments =
       new UnnestParameters(
-          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, INT, TIME);
+          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, TIME);
   private final UnnestParameters locations =
       new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
 
@@ -108,7 +107,6 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
           isPacked(segment),
-          segment.format(),
           created);
       for (var location : segment.locations()) {
         var packed = location.packed();
@@ -187,8 +185,7 @@ public final class SegmentRowMapper {
         HEX.formatHex(row.getBuffer("footer_sha256").getBytes()),
         shardSha256,
         row.getLong("shard_bytes"),
-        locations,
-        row.getInteger("format"));
+        locations);
   }
 
   private static ShardLocation toLocation(Row row) {

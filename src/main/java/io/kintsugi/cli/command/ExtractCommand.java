@@ -172,11 +172,6 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
       err()
           .println(
               "The objects are not authenticated: without the cluster key, only checksums are verified. Use --key-file to detect forgeries.");
-    } else if (summary.unauthenticated() > 0) {
-      err()
-          .println(
-              UnitFormat.count(summary.unauthenticated(), "object")
-                  + " not authenticated: format 1 shards without an intact footer have only checksums.");
     }
     var data =
         AdminApiClient.object()
@@ -184,7 +179,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
             .put("bytes", summary.bytes())
             .put("already_present", summary.alreadyPresent())
             .put("uncertain", summary.uncertain())
-            .put("authenticated", hasKey && summary.unauthenticated() == 0)
+            .put("authenticated", hasKey)
             .put("not_restored", summary.notRestored());
     summary.journalProblems().forEach(data.putArray("journal_problems")::add);
     var amount =

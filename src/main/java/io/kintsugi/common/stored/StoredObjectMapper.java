@@ -72,8 +72,7 @@ public final class StoredObjectMapper {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations().stream().map(StoredObjectMapper::toStored).toList(),
-        segment.format());
+        segment.locations().stream().map(StoredObjectMapper::toStored).toList());
   }
 
   public static Segment fromStored(StoredSegment segment) {
@@ -87,8 +86,7 @@ public final class StoredObjectMapper {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations().stream().map(StoredObjectMapper::fromStored).toList(),
-        segment.format());
+        segment.locations().stream().map(StoredObjectMapper::fromStored).toList());
   }
 
   private static StoredLocation toStored(ShardLocation location) {

@@ -67,7 +67,6 @@ public final class StoredPolicyCodec {
             policy.queueCapacity(),
             policy.rebuildAfterMillis(),
             policy.throttleMbps(),
-            policy.rewriteUntagged(),
             policy.restripePaused()));
   }
 
@@ -144,7 +143,6 @@ public final class StoredPolicyCodec {
         policy.queueCapacity(),
         policy.rebuildAfterMillis(),
         policy.throttleMbps(),
-        policy.rewriteUntagged(),
         policy.restripePaused());
   }
 

@@ -590,7 +590,6 @@ public final class CatalogContract {
   ///   objects
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
   /// @param encryptsByDefault whether the bucket has a default encryption
-  /// @param untaggedBytes the data in shards without block tags
   /// @param awaitingUpload null in the reports of earlier releases
   public record BucketDurability(
       String bucket,
@@ -604,7 +603,6 @@ public final class CatalogContract {
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       boolean encryptsByDefault,
-      long untaggedBytes,
       @Nullable AwaitingUpload awaitingUpload) {
     /// Returns the objects with deferred shards, which count as redundancy only once uploaded.
     public AwaitingUpload uploads() {
@@ -632,7 +630,6 @@ public final class CatalogContract {
           null,
           null,
           false,
-          0,
           null);
     }
 

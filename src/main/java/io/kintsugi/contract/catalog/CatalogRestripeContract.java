@@ -24,16 +24,11 @@ public final class CatalogRestripeContract {
   ///
   /// @param max the number of segments to scan, 1 to 10,000
   /// @param candidates the origins of the pool
-  /// @param rewriteUntagged whether a segment also qualifies because it has no block tags
   /// @param paused if true, the segments are only counted, and their waiting restripes are dequeued
   public record EnqueueRestripes(
-      @Nullable String after,
-      int max,
-      List<CandidateOrigin> candidates,
-      boolean rewriteUntagged,
-      @Nullable Boolean paused) {
+      @Nullable String after, int max, List<CandidateOrigin> candidates, boolean paused) {
     public EnqueueRestripes(@Nullable String after, int max, List<CandidateOrigin> candidates) {
-      this(after, max, candidates, false, null);
+      this(after, max, candidates, false);
     }
 
     public EnqueueRestripes {

@@ -13,7 +13,6 @@ import java.util.List;
 /// @param footerSha256 the hex digest of the footer, which is identical in all shards
 /// @param shardSha256 the hex digest of each shard's header and blocks, by shard index
 /// @param shardBytes the size of each shard file
-/// @param format the number of the shard format. Readers trust it instead of the shard's header
 public record Segment(
     int ordinal,
     String writeId,
@@ -24,8 +23,7 @@ public record Segment(
     String footerSha256,
     List<String> shardSha256,
     long shardBytes,
-    List<ShardLocation> locations,
-    int format) {
+    List<ShardLocation> locations) {
   public Segment {
     shardSha256 = List.copyOf(shardSha256);
     locations = List.copyOf(locations);
@@ -42,7 +40,6 @@ public record Segment(
         footerSha256,
         shardSha256,
         shardBytes,
-        newLocations,
-        format);
+        newLocations);
   }
 }

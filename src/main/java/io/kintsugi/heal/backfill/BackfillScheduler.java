@@ -119,10 +119,8 @@ final class BackfillScheduler {
   /// @param usable matches origins that accept new shards
   /// @param paused whether to dequeue them instead
   Future<Long> queueRestripes(
-      List<OriginState> origins,
-      Predicate<OriginState> usable,
-      boolean rewriteUntagged,
-      boolean paused) {
+      List<OriginState> origins, Predicate<OriginState> usable, boolean paused) {
+
     var topology = PoolTopology.of(origins);
     var candidates =
         origins.stream()
@@ -132,20 +130,16 @@ final class BackfillScheduler {
                     usable.test(origin),
                     origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();
-    return queueRestripes(candidates, rewriteUntagged, paused, null, 0);
+    return queueRestripes(candidates, paused, null, 0);
   }
 
   private Future<Long> queueRestripes(
-      List<CandidateOrigin> candidates,
-      boolean rewriteUntagged,
-      boolean paused,
-      @Nullable String after,
-      long total) {
+      List<CandidateOrigin> candidates, boolean paused, @Nullable String after, long total) {
+
     return env.bus()
         .request(
             CatalogRestripeContract.ENQUEUE_RESTRIPES,
-            new EnqueueRestripes(
-                after, RESTRIPE_PAGE_SEGMENTS, candidates, rewriteUntagged, paused))
+            new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates, paused))
         .compose(page -> {
           if (page.enqueued() > 0) {
             LOG.info("Queued restripes segments={}", page.enqueued());
@@ -153,7 +147,7 @@ final class BackfillScheduler {
           long pending = total + page.pending();
           return page.nextAfter() == null || cancelled.getAsBoolean()
               ? Future.succeededFuture(pending)
-              : queueRestripes(candidates, rewriteUntagged, paused, page.nextAfter(), pending);
+              : queueRestripes(candidates, paused, page.nextAfter(), pending);
         });
   }
 }

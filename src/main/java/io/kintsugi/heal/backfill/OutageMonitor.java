@@ -121,7 +121,6 @@ public final class OutageMonitor {
       Set<String> outOrigins,
       Set<String> usable,
       long rebuildAfterMillis,
-      boolean rewriteUntagged,
       boolean restripesPaused) {}
 
   /// @param removed matches origins that were removed from the pool
@@ -447,7 +446,6 @@ public final class OutageMonitor {
             outOrigins,
             usable,
             currentPolicy.effectiveRebuildAfterMillis(),
-            currentPolicy.rewritesUntagged(),
             currentPolicy.pausesRestripes());
     var last = lastSweepInputs;
     neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
@@ -498,8 +496,7 @@ public final class OutageMonitor {
     long startNanos = env.nanos();
     boolean paused = isRestripePaused();
     return backfillScheduler
-        .queueRestripes(
-            origins, this::isUsable, policy != null && policy.rewritesUntagged(), paused)
+        .queueRestripes(origins, this::isUsable, paused)
         .onSuccess(pending -> pendingRestripes = pending)
         .andThen(pending -> {
           boolean draining =

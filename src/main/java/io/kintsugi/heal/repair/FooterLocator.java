@@ -93,7 +93,7 @@ public final class FooterLocator {
       case ShardFooter.Decoded.UnknownKey _ ->
           new Rejected("the manifest was sealed with a key that this node does not have");
       case ShardFooter.Decoded.UnknownFormat() ->
-          new Rejected("the manifest has a newer format than this node supports");
+          new Rejected("the manifest has a format that this node does not support");
       case ShardFooter.Decoded.BadChecksum() -> new Rejected("the committed manifest is damaged");
       case ShardFooter.Decoded.BadMac() ->
           new Rejected("the committed manifest has an invalid MAC");

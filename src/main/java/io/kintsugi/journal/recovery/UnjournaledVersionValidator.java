@@ -144,8 +144,7 @@ final class UnjournaledVersionValidator {
         reference.footerSha256(),
         reference.manifest().shardSha256(),
         reference.stored().sizeBytes(),
-        locations(byIndex, layout, draft, originIds),
-        draft.format().number());
+        locations(byIndex, layout, draft, originIds));
   }
 
   /// Missing shards get an unwritten location, so that they are healed.

@@ -19,7 +19,6 @@ public record ObjectReaderFactory(
     OriginStateCache origins,
     HedgedReadController hedging,
     ClusterKey clusterKey,
-    BlockDigestCache blockDigests,
     boolean verifyLocalTags) {
   /// Looks up a version. Segments outside a non-null `range` may be omitted.
   public Future<ObjectEntry> find(

@@ -4,7 +4,7 @@ package io.kintsugi.object.read;
 public enum ReadPurpose {
   /// The data goes to a client.
   DOWNLOAD,
-  /// The data is stored again with new tags, so it must be authentic whatever its format.
+  /// The data is stored again with new tags, so its tags are always verified.
   COPY,
   /// Like [#COPY], but the read fails instead of resuming with other segments.
   RESTRIPE

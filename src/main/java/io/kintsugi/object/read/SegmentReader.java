@@ -1,6 +1,5 @@
 package io.kintsugi.object.read;
 
-import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.ShardHeaders;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -18,7 +17,6 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -35,9 +33,6 @@ final class SegmentReader {
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
   private final List<ShardReplica> replicas;
-
-  /// Null unless shards must be verified as a whole before their blocks are used.
-  private final @Nullable UntaggedShardSet untaggedShards;
 
   private @Nullable Future<Set<String>> pendingLookup;
   private boolean closed;
@@ -59,26 +54,6 @@ final class SegmentReader {
     header = ShardHeaders.of(segment, 0);
     range = header.layout().range(slice.offset(), slice.lengthBytes());
     this.replicas = replicas;
-    untaggedShards =
-        purpose != ReadPurpose.DOWNLOAD && !header.isTagged() && header.blocks() > 1
-            ? new UntaggedShardSet(header.k(), availableReplicasByRank(), this::verifyWholeShard)
-            : null;
-  }
-
-  private List<ShardReplica> availableReplicasByRank() {
-    return replicas.stream()
-        .filter(this::isAvailable)
-        .sorted(
-            Comparator.comparing(
-                (ShardReplica replica) -> factory.hedging().rank(replica.location().originId()),
-                OriginRank::compareIgnoringLatency))
-        .toList();
-  }
-
-  private Future<BlockDigests> verifyWholeShard(ShardReplica replica) {
-    return closed
-        ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"))
-        : recordingFailure(replica, factory.blockDigests().get(segment, replica.location()));
   }
 
   StripeLayout.Range range() {
@@ -86,17 +61,9 @@ final class SegmentReader {
   }
 
   BlockVerifier verifier() {
-    if (header.isTagged()) {
-      return maySkipTags()
-          ? new BlockVerifier.ByChecksum(header)
-          : new BlockVerifier.ByTag(header, factory.clusterKey());
-    }
-    if (untaggedShards != null) {
-      return new BlockVerifier.ByBlockDigest(header, untaggedShards.digestsByIndex());
-    }
-    return header.blocks() == 1
-        ? new BlockVerifier.ByShardDigest(header, segment.shardSha256())
-        : new BlockVerifier.ByChecksum(header);
+    return maySkipTags()
+        ? new BlockVerifier.ByChecksum(header)
+        : new BlockVerifier.ByTag(header, factory.clusterKey());
   }
 
   private boolean maySkipTags() {
@@ -114,13 +81,8 @@ final class SegmentReader {
     return replicas;
   }
 
-  boolean isReadable(ShardReplica replica) {
-    return isAvailable(replica)
-        && (untaggedShards == null || untaggedShards.isVerified(replica.location().index()));
-  }
-
   /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
-  private boolean isAvailable(ShardReplica replica) {
+  boolean isReadable(ShardReplica replica) {
     return replica.location().durable()
         && replica.failureStatus() == null
         && !factory.origins().isFromPreviousIncarnation(replica.location());
@@ -131,26 +93,6 @@ final class SegmentReader {
   }
 
   Future<List<Buffer>> read(int stripe) {
-    var shards = untaggedShards;
-    return shards == null
-        ? readStripe(stripe)
-        : shards.verify(header.k()).compose(_ -> readFromVerified(shards, stripe));
-  }
-
-  /// If one of the verified shards fails, verifies the others and tries again.
-  private Future<List<Buffer>> readFromVerified(UntaggedShardSet shards, int stripe) {
-    int verifiedBefore = shards.verifiedCount();
-    return readStripe(stripe)
-        .recover(cause ->
-            shards
-                .verify(header.geometry().n())
-                .compose(_ ->
-                    shards.verifiedCount() > verifiedBefore
-                        ? readStripe(stripe)
-                        : Future.failedFuture(cause)));
-  }
-
-  private Future<List<Buffer>> readStripe(int stripe) {
     return new StripeReader(factory.env(), factory.hedging(), this, stripe).read();
   }
 
@@ -158,13 +100,11 @@ final class SegmentReader {
   ///
   /// @param lastResort true if no other replica can supply the block
   Future<Buffer> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
-    return recordingFailure(replica, streamFor(replica, stripe, lastResort).readBlock(stripe));
-  }
-
-  private <T> Future<T> recordingFailure(ShardReplica replica, Future<T> read) {
-    return read.recover(cause ->
-        recordFailure(replica, KintsugiException.from(cause))
-            .compose(_ -> Future.failedFuture(cause)));
+    return streamFor(replica, stripe, lastResort)
+        .readBlock(stripe)
+        .recover(cause ->
+            recordFailure(replica, KintsugiException.from(cause))
+                .compose(_ -> Future.failedFuture(cause)));
   }
 
   private ShardBlockStream streamFor(ShardReplica replica, int stripe, boolean lastResort) {

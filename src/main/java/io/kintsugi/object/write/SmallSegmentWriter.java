@@ -246,8 +246,7 @@ public final class SmallSegmentWriter implements SegmentSink {
         replicas.shards().footerSha256(),
         replicas.shards().shardSha256(),
         replicas.header().fileBytes(),
-        sent.locations(),
-        targetManifest.format().number());
+        sent.locations());
   }
 
   @Override

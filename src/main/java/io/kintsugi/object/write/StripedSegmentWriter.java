@@ -200,8 +200,7 @@ public final class StripedSegmentWriter implements SegmentSink {
         sealed.footerSha256(),
         sealed.shardSha256(),
         shardBytes,
-        locations,
-        draft.format().number());
+        locations);
   }
 
   @Override

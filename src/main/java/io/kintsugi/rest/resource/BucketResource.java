@@ -299,7 +299,6 @@ public final class BucketResource {
             .put("layout", toJson(durability.layout()))
             .put("objects", durability.objects())
             .put("bytes", durability.bytes())
-            .put("untagged_bytes", durability.untaggedBytes())
             .put("survives_losses", durability.survivesLosses())
             .put("survives_node_losses", durability.survivesNodeLosses())
             .put("survives_zone_losses", durability.survivesZoneLosses())

@@ -110,7 +110,6 @@ public final class PolicyResource {
         readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body),
         body.longValue("throttle_mbps"),
-        body.flag("rewrite_untagged"),
         body.flag("restripe_paused"));
   }
 
@@ -195,7 +194,6 @@ public final class PolicyResource {
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
             .put("throttle_mbps", policy.effectiveThrottleMbps())
-            .put("rewrite_untagged", policy.rewritesUntagged())
             .put("restripe_paused", policy.pausesRestripes())
             .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Words the warnings about data that whoever operates an origin can read or forge. They are advice
-/// and do not affect health.
+/// Words the warnings about data that whoever operates an origin can read. They are advice and do
+/// not affect health.
 @Pure
 public final class OriginTrustWarnings {
   private static final int MAX_NAMES = 5;
@@ -45,15 +45,6 @@ public final class OriginTrustWarnings {
                       + " To encrypt new objects, run this for each bucket: ")
                   .formatted(abbreviate(unencrypted), abbreviate(remote))
               + ENCRYPT.formatted(unencrypted.getFirst()));
-    }
-    var untagged = buckets.stream().filter(bucket -> bucket.untaggedBytes() > 0).toList();
-    if (!untagged.isEmpty()) {
-      warnings.add(
-          ("%d bytes (in %s) have no block tags, so a read may not notice that an origin forged them."
-                  + " To rewrite them, run: kintsugi policy heal --set rewrite_untagged=true")
-              .formatted(
-                  untagged.stream().mapToLong(BucketDurability::untaggedBytes).sum(),
-                  abbreviate(untagged.stream().map(BucketDurability::bucket).toList())));
     }
     return warnings;
   }

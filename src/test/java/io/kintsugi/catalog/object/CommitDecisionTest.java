@@ -22,7 +22,6 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.format.ShardFormat;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,8 +68,7 @@ class CommitDecisionTest {
         "ab".repeat(32),
         List.of("cd".repeat(32), "ef".repeat(32)),
         10,
-        locations,
-        ShardFormat.CURRENT.number());
+        locations);
   }
 
   private static Segment segment() {

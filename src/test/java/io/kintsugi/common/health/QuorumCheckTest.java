@@ -87,7 +87,7 @@ class QuorumCheckTest {
             List.of());
     var bucket =
         new BucketDurability(
-            "b", LAYOUT, 1, 1, survivesLosses, Map.of(), null, null, null, null, false, 0, null);
+            "b", LAYOUT, 1, 1, survivesLosses, Map.of(), null, null, null, null, false, null);
     var report = new DurabilityReport(List.of(bucket), 1, 1, Instant.EPOCH);
     env.bus()
         .handle(

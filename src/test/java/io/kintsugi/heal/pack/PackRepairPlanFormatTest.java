@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.heal.HealFixture;
@@ -14,17 +13,14 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 class PackRepairPlanFormatTest {
   private static final KeyRing KEYS = KeyRing.of(StoredSegment.KEY);
   private static final ErasureLayout LAYOUT = new ErasureLayout(1, 2);
 
-  @ParameterizedTest
-  @EnumSource
-  void rebuildsIdenticalRecords(ShardFormat format) {
-    var stored = HealFixture.segment(format, LAYOUT, 1000, 1);
+  @Test
+  void rebuildsIdenticalRecords() {
+    var stored = HealFixture.segment(LAYOUT, 1000, 1);
     var copies = PackRepairPlan.rebuild(stored.segment(), 1, record(stored, 1), Set.of(0, 2), KEYS);
     assertThat(Objects.requireNonNull(copies).get(0)).isEqualTo(record(stored, 0));
     assertThat(copies.get(2)).isEqualTo(record(stored, 2));

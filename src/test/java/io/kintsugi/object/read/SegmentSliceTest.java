@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
-import io.kintsugi.format.ShardFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -32,17 +31,7 @@ class SegmentSliceTest {
   void allowsOmittedLeadingSegments() {
     var later =
         new Segment(
-            7,
-            "0".repeat(32),
-            700,
-            100,
-            new ErasureLayout(1, 0),
-            1,
-            "",
-            List.of(),
-            1,
-            List.of(),
-            ShardFormat.CURRENT.number());
+            7, "0".repeat(32), 700, 100, new ErasureLayout(1, 0), 1, "", List.of(), 1, List.of());
     assertThat(SegmentSlice.split(List.of(later), 750, 20))
         .extracting(SegmentSlice::offset, SegmentSlice::lengthBytes)
         .containsExactly(tuple(50L, 20L));
@@ -59,7 +48,6 @@ class SegmentSliceTest {
         "",
         List.of(),
         1,
-        List.of(),
-        ShardFormat.CURRENT.number());
+        List.of());
   }
 }

@@ -7,7 +7,6 @@ import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.ShardBlock;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
@@ -125,8 +124,7 @@ class StripeBufferProperties {
   }
 
   private static BlockVerifier verifier(StripeLayout layout) {
-    return new BlockVerifier.ByTag(
-        ShardHeader.of(ShardFormat.TAGGED, WRITE, 0, layout, 500), ObjectFixture.KEY);
+    return new BlockVerifier.ByTag(ShardHeader.of(WRITE, 0, layout, 500), ObjectFixture.KEY);
   }
 
   private static List<StripeBuffer> encodeStripes(

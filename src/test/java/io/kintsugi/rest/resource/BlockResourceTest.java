@@ -19,7 +19,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.Cid;
-import io.kintsugi.format.ShardFormat;
 import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
@@ -288,8 +287,7 @@ class BlockResourceTest extends RestFixture {
               "0".repeat(64),
               List.of(),
               0,
-              locations,
-              ShardFormat.CURRENT.number());
+              locations);
       return Future.succeededFuture(
           new ObjectEntry(".blocks", key, "ab".repeat(16), info(bytes), List.of(segment)));
     }

@@ -33,7 +33,6 @@ public final class PolicyDocuments {
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean rewriteUntagged,
       @Nullable Boolean restripePaused) {}
 
   public record StoredSystemState(

@@ -1,15 +1,11 @@
 package io.kintsugi.catalog.changelog.format;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import java.util.List;
 
 /// An erasure-coded range of a version or part, with the locations of its shards.
 ///
 /// @param offset the position in the version or part; like `sizeBytes`, it counts ciphertext
 /// @param shardSha256 the hex digest of each shard's header and blocks, by shard index
-/// @param format the number of the shard format
-
 public record StoredSegment(
     int ordinal,
     String writeId,
@@ -20,10 +16,4 @@ public record StoredSegment(
     String footerSha256,
     List<String> shardSha256,
     long shardBytes,
-    List<StoredLocation> locations,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) int format) {
-  public StoredSegment {
-    // Segments of format 1 may lack the member.
-    format = format == 0 ? 1 : format;
-  }
-}
+    List<StoredLocation> locations) {}

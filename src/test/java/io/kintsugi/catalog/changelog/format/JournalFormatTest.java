@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
-import io.kintsugi.catalog.changelog.format.ShardChanges.SegmentRestriped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplicas;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeDefinition;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
@@ -134,12 +133,6 @@ class JournalFormatTest {
         .isEqualTo(intent.replicas());
     var file = Objects.requireNonNull(intent.object());
     assertThat(StoredTreeMapper.toStored(StoredTreeMapper.fromStored(file))).isEqualTo(file);
-  }
-
-  @Test
-  void segmentWithoutFormatHasFormatOne() throws IOException {
-    var json = golden("changes/segment-relaid").replace(",\"format\":2", "");
-    assertThat(JsonCodec.decode(json, SegmentRestriped.class).segment().format()).isEqualTo(1);
   }
 
   @Test
