@@ -174,11 +174,6 @@ public interface StorageDriver extends AutoCloseable {
     return null;
   }
 
-  /// Returns whether earlier releases would have identified the current root by this key.
-  default boolean matchesLegacyIdentity(String key) throws DriverException {
-    return false;
-  }
-
   /// Returns the mount point on which the machine should have mounted the root's file system but
   /// has not, or null.
   default @Nullable String findMissingMount() {

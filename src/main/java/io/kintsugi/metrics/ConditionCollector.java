@@ -411,7 +411,9 @@ final class ConditionCollector {
       sink.accept(
           ConditionGauge.OBJECTS_AWAITING_UPLOAD,
           Map.of(),
-          durability.buckets().stream().mapToDouble(bucket -> bucket.uploads().objects()).sum());
+          durability.buckets().stream()
+              .mapToDouble(bucket -> bucket.awaitingUpload().objects())
+              .sum());
       collectVerificationAge(durability, sink);
     }
   }
@@ -553,7 +555,7 @@ final class ConditionCollector {
           degraded += entry.getValue();
         }
       }
-      degraded -= bucket.uploads().otherwiseIntact();
+      degraded -= bucket.awaitingUpload().otherwiseIntact();
     }
     return degraded;
   }

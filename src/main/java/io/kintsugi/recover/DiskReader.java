@@ -86,13 +86,9 @@ final class DiskReader {
     }
   }
 
-  /// Returns whether a running node has the disk. Earlier versions take no lock, and show only by
-  /// an open journal file.
+  /// Returns whether a running node has the disk.
   static boolean isInUse(Path root) {
-    return LocalWriterCheck.isLocked(root, OriginMarker.FILE_NAME)
-        || journalVersions(root).keySet().stream()
-            .anyMatch(name ->
-                LocalWriterCheck.isOpenForWriting(root, JournalFileName.DIRECTORY + "/" + name));
+    return LocalWriterCheck.isLocked(root, OriginMarker.FILE_NAME);
   }
 
   /// Returns the modification time of each journal file. Sizes would not show an append, because

@@ -476,18 +476,16 @@ class KintsugiCliTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"heal request", "explain", "trees file"})
-  void objectIsNamedWithOneArgumentOrTwo(String command) throws Exception {
+  void objectIsNamedWithOneArgument(String command) throws Exception {
     try (var node = RecordingServer.http(200, "{}")) {
       var environment = Map.of("KINTSUGI_URL", node.url());
-      for (var object : List.of("photos/2026/a.jpg", "photos 2026/a.jpg")) {
-        assertThat(CliResult.run(environment, (command + " " + object).split(" ", -1)).code())
-            .isZero();
-      }
+      assertThat(CliResult.run(environment, (command + " photos/2026/a.jpg").split(" ", -1)).code())
+          .isZero();
       for (var object : List.of("photos", "photos/", "/a.jpg", "photos/2026 a.jpg")) {
         assertThat(CliResult.run(environment, (command + " " + object).split(" ", -1)).code())
             .isEqualTo(2);
       }
-      assertThat(node.requests).hasSize(2).containsOnly(node.requests.getFirst());
+      assertThat(node.requests).hasSize(1);
       assertThat(node.requests.getFirst().toString())
           .contains("photos")
           .doesNotContain("photos/2026");

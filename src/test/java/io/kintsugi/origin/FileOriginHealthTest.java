@@ -34,7 +34,6 @@ import io.vertx.junit5.VertxExtension;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -154,15 +153,13 @@ class FileOriginHealthTest {
   }
 
   @Test
-  @DisplayName("B3: a root identity based on the device number is upgraded")
-  void legacyRootIdentityIsUpgraded() throws Exception {
-    var key =
-        Files.readAttributes(fixture.root("nas"), BasicFileAttributes.class).fileKey().toString();
-    fixture.roots.put("nas", key);
+  @DisplayName("B3: a root with another identity than the stored one is foreign")
+  void storedRootIdentityIsNotReplaced() throws Exception {
     var deployment = start();
     assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.OURS);
     assertThat(read("a", find("a"))).hasSize(10);
-    assertThat(fixture.roots.get("nas")).isEqualTo(driver().identity().key());
+    var key = driver().identity().key();
+    assertThat(fixture.roots.get("nas")).isEqualTo(key);
     fixture.stop(deployment);
     fixture.roots.put("nas", key.replace("ino=", "ino=1"));
     start();

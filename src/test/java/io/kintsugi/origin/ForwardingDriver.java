@@ -24,11 +24,6 @@ public abstract class ForwardingDriver implements StorageDriver {
   }
 
   @Override
-  public boolean matchesLegacyIdentity(String key) throws DriverException {
-    return delegate.matchesLegacyIdentity(key);
-  }
-
-  @Override
   public boolean canOverwriteLinked(String name) throws DriverException {
     return delegate.canOverwriteLinked(name);
   }

@@ -137,7 +137,7 @@ class OriginJournalTest {
     driver.smallFilesUntilTorn.set(-1);
     writeMembership(3);
     var file = fixture.root(DISK).resolve("journal/membership");
-    assertThat(file).as("the file that earlier versions read").hasBinaryContent(membership(3));
+    assertThat(file).hasBinaryContent(membership(3));
     assertThat(file.resolveSibling("membership.spare")).doesNotExist();
   }
 

@@ -1,20 +1,18 @@
 package io.kintsugi.cli.command;
 
 import io.kintsugi.cli.CliException;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Parameters;
 
-/// The argument that names an object: `BUCKET/KEY`. A bucket name has no slash, so `BUCKET KEY` is
-/// unambiguous and accepted too.
+/// The argument that names an object: `BUCKET/KEY`.
 final class ObjectArgument {
   record ObjectName(String bucket, String key) {
-    /// Splits `BUCKET[/KEY]`, or combines `BUCKET` and `KEY`. The key may be empty.
-    static ObjectName parse(String first, @Nullable String second) {
-      var parts = first.split("/", 2);
-      if (parts[0].isEmpty() || (parts.length == 2 && second != null)) {
-        throw invalid(second == null ? first : first + " " + second);
+    /// Splits `BUCKET[/KEY]`. The key may be empty.
+    static ObjectName parse(String text) {
+      var parts = text.split("/", 2);
+      if (parts[0].isEmpty()) {
+        throw invalid(text);
       }
-      return new ObjectName(parts[0], second != null ? second : parts.length == 2 ? parts[1] : "");
+      return new ObjectName(parts[0], parts.length == 2 ? parts[1] : "");
     }
 
     @Override
@@ -24,15 +22,12 @@ final class ObjectArgument {
   }
 
   @Parameters(index = "0", paramLabel = "BUCKET/KEY", description = "Such as photos/2026/a.jpg.")
-  private String first = "";
-
-  @Parameters(index = "1", arity = "0..1", hidden = true)
-  private @Nullable String second;
+  private String argument = "";
 
   ObjectName name() {
-    var name = ObjectName.parse(first, second);
+    var name = ObjectName.parse(argument);
     if (name.key().isEmpty()) {
-      throw invalid(first);
+      throw invalid(argument);
     }
     return name;
   }

@@ -57,7 +57,6 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
             .put("dry_run", dryRun)
             .put("accept_gap", acceptGap)
             .put("from_empty", fromEmpty);
-    // Earlier servers reject the field.
     discardJournals.forEach(id -> request.withArrayProperty("discard_journals").add(id));
     var view = api.post("/admin/catalog/rebuild", request);
     if (view.path("rebuild").isNull()) {

@@ -139,9 +139,8 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       description = "Lists one page of files and their replicas.")
   int files(
       @Parameters(index = "0", paramLabel = "BUCKET[/PREFIX]") String location,
-      @Parameters(index = "1", arity = "0..1", hidden = true) @Nullable String prefix,
       @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
-    var start = ObjectArgument.ObjectName.parse(location, prefix);
+    var start = ObjectArgument.ObjectName.parse(location);
     var path = PATH + "/" + AdminApiClient.escape(start.bucket()) + "/files";
     var query = new QueryString().add("prefix", start.key()).add("after", after);
     var data = api().get(path + query);

@@ -590,7 +590,8 @@ public final class CatalogContract {
   ///   objects
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
   /// @param encryptsByDefault whether the bucket has a default encryption
-  /// @param awaitingUpload null in the reports of earlier releases
+  /// @param awaitingUpload the objects with deferred shards, which count as redundancy only once
+  ///   uploaded
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -603,11 +604,7 @@ public final class CatalogContract {
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       boolean encryptsByDefault,
-      @Nullable AwaitingUpload awaitingUpload) {
-    /// Returns the objects with deferred shards, which count as redundancy only once uploaded.
-    public AwaitingUpload uploads() {
-      return awaitingUpload == null ? AwaitingUpload.NONE : awaitingUpload;
-    }
+      AwaitingUpload awaitingUpload) {
 
     public BucketDurability(
         String bucket,
@@ -630,7 +627,7 @@ public final class CatalogContract {
           null,
           null,
           false,
-          null);
+          AwaitingUpload.NONE);
     }
 
     public BucketDurability {

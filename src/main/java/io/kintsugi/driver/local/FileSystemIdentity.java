@@ -40,16 +40,11 @@ final class FileSystemIdentity {
     return stableId(fileSystemId, device, BY_UUID)
         .map(name -> "fs=" + name + ",ino=" + attributes.get("ino"))
         .or(() -> fallback)
-        .orElse(deviceKey());
+        .orElse(String.valueOf(attributes.get("fileKey")));
   }
 
   String inode() {
     return String.valueOf(attributes.get("ino"));
-  }
-
-  /// Returns a key based only on device number and inode.
-  String deviceKey() {
-    return String.valueOf(attributes.get("fileKey"));
   }
 
   /// Returns an id that survives reboots, if the file system has one.

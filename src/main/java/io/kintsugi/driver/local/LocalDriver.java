@@ -119,11 +119,6 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public boolean matchesLegacyIdentity(String key) throws DriverException {
-    return callOnAnyRoot(handle -> identityOf(handle).deviceKey().equals(key));
-  }
-
-  @Override
   public @Nullable String findMissingMount() {
     return Objects.toString(MountCheck.findMissingMount(root), null);
   }

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Provides the block checksums against which a read is verified.
 ///
-/// A file can have a hash but no checksums, for example if an earlier release hashed it. It is then
-/// hashed again before it is served.
+/// A file can have a hash but no checksums, for example if its hash was supplied instead of
+/// computed. It is then hashed again before it is served.
 public final class BlockChecksumLoader {
   private static final Duration MAX_HASH_WAIT = Duration.ofSeconds(20);
 

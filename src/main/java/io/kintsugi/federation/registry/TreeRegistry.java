@@ -96,7 +96,7 @@ public final class TreeRegistry {
         .toList();
   }
 
-  /// New overlaps are rejected, but trees created by earlier versions may still have them.
+  /// Overlaps are rejected, but two nodes can save overlapping trees at the same time.
   private void warnAboutOverlaps() {
     var current = TreeOverlapValidator.describeOverlaps(modifyingTrees());
     current.stream().filter(text -> !overlaps.contains(text)).forEach(text -> LOG.warn("{}", text));

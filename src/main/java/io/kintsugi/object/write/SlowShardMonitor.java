@@ -51,7 +51,7 @@ public final class SlowShardMonitor {
   }
 
   /// Asks an origin that others have overtaken whether it has stalled. Never fails: an origin that
-  /// cannot answer, like one on a node of an earlier version, is left to the timeouts.
+  /// cannot answer is left to the timeouts.
   Future<Boolean> checkStall(String originId) {
     var pending = pendingVerdicts.get(originId);
     if (pending != null) {

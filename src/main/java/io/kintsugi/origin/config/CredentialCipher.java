@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 public final class CredentialCipher {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialCipher.class);
 
-  /// The entry that names the server. Ciphertexts of earlier versions lack it.
+  /// The entry that names the server.
   private static final String SERVER = "@server";
 
   private final KeyRing keys;
@@ -48,8 +48,7 @@ public final class CredentialCipher {
       var values = new HashMap<String, String>();
       new JsonObject(new String(plaintext, StandardCharsets.UTF_8))
           .forEach(entry -> values.put(entry.getKey(), String.valueOf(entry.getValue())));
-      var server = values.remove(SERVER);
-      if (server != null && !server.equals(RemoteAddresses.server(definition))) {
+      if (!RemoteAddresses.server(definition).equals(values.remove(SERVER))) {
         LOG.warn("Ignoring credentials that were stored for another server origin={}", originId);
         return OriginCredentials.NONE;
       }

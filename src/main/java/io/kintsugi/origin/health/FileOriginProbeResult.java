@@ -10,11 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// The result of probing the root directory of a file origin.
 public sealed interface FileOriginProbeResult {
   /// The root exists.
-  ///
-  /// @param legacyIdentity whether this is the registered root, but was registered under an older
-  ///   form of identity
-  record RootFound(String identity, StorageDriver.Space space, boolean legacyIdentity)
-      implements FileOriginProbeResult {}
+  record RootFound(String identity, StorageDriver.Space space) implements FileOriginProbeResult {}
 
   record RootMissing() implements FileOriginProbeResult {}
 
@@ -24,16 +20,9 @@ public sealed interface FileOriginProbeResult {
   record OutOfDescriptors(String reason) implements FileOriginProbeResult {}
 
   /// Probes the root. Blocks.
-  ///
-  /// @param registeredRoot the stored identity, or null if there is none yet
-  static FileOriginProbeResult probe(StorageDriver driver, @Nullable String registeredRoot) {
+  static FileOriginProbeResult probe(StorageDriver driver) {
     try {
-      var identity = driver.identity().key();
-      boolean legacyIdentity =
-          registeredRoot != null
-              && !registeredRoot.equals(identity)
-              && driver.matchesLegacyIdentity(registeredRoot);
-      return new RootFound(identity, driver.space(), legacyIdentity);
+      return new RootFound(driver.identity().key(), driver.space());
     } catch (DriverException e) {
       return switch (e.error()) {
         case DriverError.NotFound _ -> new RootMissing();
@@ -46,7 +35,7 @@ public sealed interface FileOriginProbeResult {
   /// Compares the result with the registered root. Any root matches if none is registered.
   @Pure
   static MarkerState classify(FileOriginProbeResult result, @Nullable String registeredRoot) {
-    return result instanceof RootFound(var identity, _, _)
+    return result instanceof RootFound(var identity, _)
         ? registeredRoot == null || registeredRoot.equals(identity)
             ? MarkerState.OURS
             : MarkerState.FOREIGN

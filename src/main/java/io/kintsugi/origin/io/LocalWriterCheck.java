@@ -4,21 +4,12 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.local.LocalDriver;
 import java.nio.file.Path;
 
-/// Tells whether a process on this machine is using a file of a local disk that is not running as
-/// an origin here.
+/// Tells whether a process has locked a file of a local disk that is not running as an origin here.
+/// On a network mount, the processes of other machines count too.
 public final class LocalWriterCheck {
   private LocalWriterCheck() {}
 
   /// Returns false if that cannot be determined. Blocks.
-  public static boolean isOpenForWriting(Path root, String name) {
-    try {
-      return new LocalDriver(root).isOpenForWriting(name);
-    } catch (DriverException _) {
-      return false;
-    }
-  }
-
-  /// Like [#isOpenForWriting], for a lock. On a network mount, those of other machines count too.
   public static boolean isLocked(Path root, String name) {
     try {
       return new LocalDriver(root).isLocked(name);

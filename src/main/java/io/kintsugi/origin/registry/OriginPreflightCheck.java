@@ -189,7 +189,7 @@ public final class OriginPreflightCheck {
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
     return executor
         .run(() -> {
-          var probe = FileOriginProbeResult.probe(driver, null);
+          var probe = FileOriginProbeResult.probe(driver);
           if (probe instanceof FileOriginProbeResult.RootFound && hasMarker(driver)) {
             throw rejection(
                 definition,
@@ -201,7 +201,7 @@ public final class OriginPreflightCheck {
         })
         .compose(probe ->
             switch (probe) {
-              case FileOriginProbeResult.RootFound(var identity, _, _) ->
+              case FileOriginProbeResult.RootFound(var identity, _) ->
                   Future.succeededFuture(new FileRoot(definition.id(), identity));
               case FileOriginProbeResult.RootMissing() ->
                   Future.<FileRoot>failedFuture(

@@ -135,7 +135,7 @@ public final class FileOrigin extends AbstractOrigin {
     long startNanos = env.nanos();
     return probe()
         .compose(result -> {
-          if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _, _))) {
+          if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _))) {
             throw unavailable("cannot be replaced: " + FileOriginProbeResult.reason(result, null));
           }
           if (!identity.equals(registeredRoot)) {
@@ -179,7 +179,7 @@ public final class FileOrigin extends AbstractOrigin {
   /// dealt with.
   private FileOriginProbeResult probeAndRecover(@Nullable String expectedRoot, boolean inService)
       throws DriverException {
-    var result = FileOriginProbeResult.probe(driver, expectedRoot);
+    var result = FileOriginProbeResult.probe(driver);
     if (!inService
         && (kind() == OriginKind.LOCAL || kind() == OriginKind.NFS)
         && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {
@@ -199,10 +199,10 @@ public final class FileOrigin extends AbstractOrigin {
                 new FileOriginProbeResult.Failed(DriverErrorMapper.toFailure(id(), cause).text())));
   }
 
-  /// Registers the first root ever seen, and upgrades a legacy identity.
+  /// Registers the first root ever seen.
   private Future<FileOriginProbeResult> registerRootIfNeeded(FileOriginProbeResult result) {
-    return result instanceof FileOriginProbeResult.RootFound(var identity, _, var legacyIdentity)
-            && (registeredRoot == null || legacyIdentity)
+    return result instanceof FileOriginProbeResult.RootFound(var identity, _)
+            && registeredRoot == null
         ? saveRoot(identity).map(result)
         : Future.succeededFuture(result);
   }
@@ -233,9 +233,7 @@ public final class FileOrigin extends AbstractOrigin {
     rootState = newState;
     lastProbe = result;
     var space =
-        result instanceof FileOriginProbeResult.RootFound(_, var probedSpace, _)
-            ? probedSpace
-            : null;
+        result instanceof FileOriginProbeResult.RootFound(_, var probedSpace) ? probedSpace : null;
     capabilities.update(newState == MarkerState.FOREIGN, space);
     healthTracker.recordMarker(
         newState, result instanceof FileOriginProbeResult.Failed ? null : reason);

@@ -303,7 +303,7 @@ public final class BucketResource {
             .put("survives_node_losses", durability.survivesNodeLosses())
             .put("survives_zone_losses", durability.survivesZoneLosses())
             .put("objects_by_spare", bySpare)
-            .put("awaiting_upload", toJson(durability.uploads()))
+            .put("awaiting_upload", toJson(durability.awaitingUpload()))
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
     List<String> unreachable =
         Objects.requireNonNullElse(durability.unreachableOrigins(), List.of());

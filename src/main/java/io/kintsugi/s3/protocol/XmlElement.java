@@ -33,7 +33,7 @@ public record XmlElement(
     return parse(document, rootName, maxElements, BoundedXmlReader.MAX_EVENT_BYTES);
   }
 
-  /// Parses a document that the gateway has written. It may predate the limits of requests.
+  /// Parses a document that the gateway has written. The limits of requests do not apply.
   public static XmlElement parseStored(String document, String rootName) {
     return parse(document.getBytes(UTF_8), rootName, Integer.MAX_VALUE, Integer.MAX_VALUE);
   }

@@ -3,6 +3,7 @@ package io.kintsugi.common.health;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -87,7 +88,18 @@ class QuorumCheckTest {
             List.of());
     var bucket =
         new BucketDurability(
-            "b", LAYOUT, 1, 1, survivesLosses, Map.of(), null, null, null, null, false, null);
+            "b",
+            LAYOUT,
+            1,
+            1,
+            survivesLosses,
+            Map.of(),
+            null,
+            null,
+            null,
+            null,
+            false,
+            AwaitingUpload.NONE);
     var report = new DurabilityReport(List.of(bucket), 1, 1, Instant.EPOCH);
     env.bus()
         .handle(

@@ -30,7 +30,6 @@ class LocalDisksIT {
         var device = device(disks.hostPath(1));
         var identity = driver.identity();
         assertThat(driver.identity()).isEqualTo(identity);
-        assertThat(driver.matchesLegacyIdentity(device)).isTrue();
         disks.swap(1);
         sameSlot = device.equals(device(disks.hostPath(1)));
         assertThat(driver.identity()).isNotEqualTo(identity);
