@@ -19,7 +19,7 @@ CREATE TABLE database_identity (
   one         boolean PRIMARY KEY DEFAULT true CHECK (one),
   database_id uuid NOT NULL,
   -- The compatibility level of the newest build that has migrated the schema.
-  level       integer NOT NULL DEFAULT 0
+  level       integer NOT NULL
 );
 INSERT INTO database_identity (database_id, level) VALUES (gen_random_uuid(), 1);
 
@@ -38,8 +38,9 @@ CREATE TABLE node (
   started             timestamptz NOT NULL,
   last_seen           timestamptz NOT NULL,
   running             boolean NOT NULL,
-  level               integer NOT NULL DEFAULT 0,
-  -- The bus certificate. NULL where ca_fingerprint names the only issuer and trusted authority.
+  -- The compatibility level of its build, and its bus certificate. NULL for a node that a rebuild
+  -- has restored, until it registers again.
+  level               integer,
   issuers             text[],
   trusted_authorities text[],
   certificate_expires timestamptz,
@@ -300,7 +301,7 @@ CREATE TABLE location (
   at_offset          bigint NOT NULL DEFAULT 0,
   length             bigint NOT NULL,
   -- Whether the origin has confirmed the write.
-  state              text NOT NULL CHECK (state IN ('landed', 'missed')),
+  state              text NOT NULL CHECK (state IN ('durable', 'missed')),
   PRIMARY KEY (write_id, shard_index, attempt_id)
 );
 CREATE INDEX location_pack ON location (origin_id, container, at_offset)
@@ -630,7 +631,7 @@ CREATE VIEW lost_shard AS
   SELECT write_id, shard_index
     FROM (
       SELECT l.write_id, l.shard_index,
-             bool_and(l.state <> 'landed' OR o.state IS DISTINCT FROM 'ready'
+             bool_and(l.state <> 'durable' OR o.state IS DISTINCT FROM 'ready'
                OR o.incarnation IS DISTINCT FROM l.origin_incarnation
                OR EXISTS (SELECT FROM origin_outage a
                            WHERE a.origin_id = l.origin_id AND a.is_out)
@@ -666,8 +667,8 @@ CREATE TABLE orphan_candidate (
   origin_id  text COLLATE "C" NOT NULL,
   name       text COLLATE "C" NOT NULL,
   first_seen timestamptz NOT NULL DEFAULT now(),
-  -- The second state means that it is confirmed as an orphan and is about to be quarantined.
-  state      text NOT NULL DEFAULT 'seen' CHECK (state IN ('seen', 'condemned', 'quarantined')),
+  -- A marked file is confirmed as an orphan and is about to be quarantined.
+  state      text NOT NULL DEFAULT 'seen' CHECK (state IN ('seen', 'marked', 'quarantined')),
   marked_at  timestamptz,
   -- Transactions before this one did not see the mark, and must end before the file is removed.
   horizon    xid8,

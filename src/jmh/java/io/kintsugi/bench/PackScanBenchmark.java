@@ -55,7 +55,7 @@ public final class PackScanBenchmark {
       INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                             container, at_offset, length, state)
         SELECT p.id, copy, gen_random_uuid(), o.origin_id, o.incarnation,
-               'packs/00000000000000ff-' || at / %4$d, at %% %4$d * %5$d, %5$d, 'landed'
+               'packs/00000000000000ff-' || at / %4$d, at %% %4$d * %5$d, %5$d, 'durable'
           FROM place p
           JOIN (SELECT *, row_number() OVER (ORDER BY origin_id) - 1 AS number FROM origin) o
             ON o.number = p.origin;

@@ -42,7 +42,7 @@ public final class QuickScanBenchmark {
       INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                             length, state)
         SELECT id, i, ('00000000000000fe' || lpad(to_hex(n * 8 + i), 16, '0'))::uuid,
-               o.origin_id, o.incarnation, %2$d, 'landed'
+               o.origin_id, o.incarnation, %2$d, 'durable'
           FROM seeded CROSS JOIN generate_series(0, 7) i
           JOIN (SELECT *, row_number() OVER (ORDER BY origin_id) - 1 AS number FROM origin) o
             ON o.number = (n + i) %% 8;

@@ -168,7 +168,7 @@ final class CatalogGenerator {
           pack,
           isSmall(i) ? i % OBJECTS_PER_PACK * shardBytes(i) : 0L,
           shardBytes(i),
-          "landed");
+          "durable");
     }
   }
 

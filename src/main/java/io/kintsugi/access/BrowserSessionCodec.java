@@ -24,7 +24,7 @@ final class BrowserSessionCodec {
   static final Duration LIFETIME = Duration.ofHours(12);
   private static final String PURPOSE = "browser-session/";
 
-  /// With a subject the hash is empty, which the previous release takes for an unknown token.
+  /// With a subject the hash is empty.
   record Content(String tokenSha256, Instant expires, @Nullable LoginSubject subject) {}
 
   private final KeyRing keys;

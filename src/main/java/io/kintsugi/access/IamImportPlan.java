@@ -284,7 +284,7 @@ final class IamImportPlan {
       outcome = decide("user", name, null, identity, newUsers);
       newKeys.put(accessKey, issuer.protect(key));
     } else {
-      require(current.identityOrNone().equals(identity) && exists(key), DIFFERENT);
+      require(current.identity().equals(identity) && exists(key), DIFFERENT);
       outcome = IamItemOutcome.UNCHANGED;
     }
     userNames.put(accessKey, name);

@@ -17,22 +17,15 @@ import org.jspecify.annotations.Nullable;
 /// Blocking access to the register of nodes during startup. Reading works before the schema is
 /// migrated, so a refused node leaves the database unchanged.
 final class NodeRegister implements AutoCloseable {
-  /// Reads the newer columns through JSON, because the schema may not have them yet. Level 0 begins
-  /// with the schema that has `tls_identity`.
+  /// The schema may be that of any earlier release.
   private static final String LIST =
       """
-      SELECT name, location, address, version, key_id, last_seen,
-             running AND abs(extract(epoch FROM clock_timestamp() - last_seen))
-                         < coalesce(x.expiry_seconds, %d) AS live,
-             coalesce(x.level, CASE WHEN to_regclass('tls_identity') IS NULL THEN -1 ELSE 0 END) AS level,
-             coalesce(x.issuers, ARRAY[ca_fingerprint]) AS issuers,
-             coalesce(x.trusted_authorities, ARRAY[ca_fingerprint]) AS trusted, x.certificate_expires
-        FROM node n, jsonb_to_record(to_jsonb(n)) AS x (
-             level integer, issuers text[], trusted_authorities text[], certificate_expires timestamptz,
-             expiry_seconds integer)
-       ORDER BY name
-      """
-          .formatted(CatalogNodeContract.NODE_EXPIRY_SECONDS);
+      SELECT name, location, address, version, key_id, last_seen, level, certificate_expires,
+             running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < expiry_seconds AS live,
+             coalesce(issuers, ARRAY[ca_fingerprint]) AS issuers,
+             coalesce(trusted_authorities, ARRAY[ca_fingerprint]) AS trusted
+        FROM node ORDER BY name
+      """;
 
   private static final String STORE_ID =
       "SELECT coalesce(max(cluster_id), '') FROM cluster, change_sequence WHERE seq > 0";

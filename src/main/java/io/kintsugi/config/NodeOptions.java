@@ -262,9 +262,7 @@ public sealed class NodeOptions permits ServeOptions {
 
   private static long resolveGcGraceMillis(Map<String, String> env, TomlConfig file) {
     var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::grace);
-    // KINTSUGI_COLLECT_GRACE is a deprecated alias.
-    var fallback = resolveString(null, env, "COLLECT_GRACE", fromFile, "5m");
-    var text = resolveString(null, env, "GC_GRACE", null, fallback);
+    var text = resolveString(null, env, "GC_GRACE", fromFile, "5m");
     return parsePositiveMillis("[gc] grace (KINTSUGI_GC_GRACE)", text);
   }
 

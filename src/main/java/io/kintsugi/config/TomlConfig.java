@@ -37,7 +37,7 @@ record TomlConfig(
     @Nullable List<BucketTable> buckets,
     @Nullable List<UserTable> users,
     @Nullable Log log,
-    @JsonAlias("collect") @Nullable Gc gc,
+    @Nullable Gc gc,
     @Nullable Pool pool,
     @Nullable Health health,
     @Nullable Cache cache,

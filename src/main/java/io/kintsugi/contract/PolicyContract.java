@@ -1,7 +1,5 @@
 package io.kintsugi.contract;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
@@ -75,8 +73,8 @@ public final class PolicyContract {
       int concurrentScanners,
       boolean skipSystemObjects,
       List<String> priorityBuckets,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) List<String> scanWindows,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) Map<String, Long> maxVerificationAgeMillis) {
+      List<String> scanWindows,
+      Map<String, Long> maxVerificationAgeMillis) {
     /// In a change, removes the maximum verification age of a bucket.
     public static final long NO_MAX_AGE = -1;
 

@@ -145,11 +145,11 @@ public final class ScanContract {
       Instant created,
       @Nullable Instant ended,
       @Nullable String reason,
-      @Nullable List<String> unreachableOrigins,
+      List<String> unreachableOrigins,
       @Nullable List<DeviceCheck> devices) {
     public ScanStatus {
       devices = devices == null ? null : List.copyOf(devices);
-      unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
+      unreachableOrigins = List.copyOf(unreachableOrigins);
     }
 
     /// Returns whether the scan finished and verified every shard in scope. Only then does a result

@@ -1,9 +1,6 @@
 package io.kintsugi.contract;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonValue;
-import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -81,8 +78,8 @@ public final class TreeContract {
       long version,
       boolean writes,
       int replicationFactor,
-      @JsonProperty("care") @Nullable MaintenancePolicy maintenance,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean partialListings) {
+      @Nullable MaintenancePolicy maintenance,
+      boolean partialListings) {
     public Tree {
       sources = List.copyOf(sources);
     }

@@ -1,6 +1,5 @@
 package io.kintsugi.contract;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -170,9 +169,9 @@ public final class TreeMaintenanceContract {
   /// @param unreadable files and directories that could not be read or changed while being read
   /// @param corrupt corrupt files found
   /// @param error why verification is stalled, or null
-  /// @param unreadPaths the first few unreadable paths, or null
+  /// @param unreadablePaths the first few unreadable paths
   /// @param ioErrorPaths the first few files that gave an I/O error when they were last read, also
-  ///   by an earlier run, or null
+  ///   by an earlier run
   public record SourceProgress(
       String originId,
       String path,
@@ -181,14 +180,14 @@ public final class TreeMaintenanceContract {
       long files,
       long bytes,
       long readBytes,
-      @JsonProperty("unread") long unreadable,
-      @JsonProperty("rotten") long corrupt,
+      long unreadable,
+      long corrupt,
       @Nullable String error,
-      @Nullable List<UnreadablePath> unreadPaths,
-      @Nullable List<String> ioErrorPaths) {
+      List<UnreadablePath> unreadablePaths,
+      List<String> ioErrorPaths) {
     public SourceProgress {
-      ioErrorPaths = ioErrorPaths == null ? null : List.copyOf(ioErrorPaths);
-      unreadPaths = unreadPaths == null ? null : List.copyOf(unreadPaths);
+      ioErrorPaths = List.copyOf(ioErrorPaths);
+      unreadablePaths = List.copyOf(unreadablePaths);
     }
 
     public SourceProgress(
@@ -213,16 +212,8 @@ public final class TreeMaintenanceContract {
           unreadable,
           corrupt,
           error,
-          null,
-          null);
-    }
-
-    public List<String> ioErrorSamples() {
-      return ioErrorPaths == null ? List.of() : ioErrorPaths;
-    }
-
-    public List<UnreadablePath> unreadableSamples() {
-      return unreadPaths == null ? List.of() : unreadPaths;
+          List.of(),
+          List.of());
     }
   }
 

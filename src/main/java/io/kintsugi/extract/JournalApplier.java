@@ -10,8 +10,6 @@ import io.kintsugi.catalog.changelog.format.StoredObjectInfo;
 import io.kintsugi.catalog.changelog.format.StoredSegment;
 import io.kintsugi.catalog.changelog.format.StoredSnapshotRow;
 import io.kintsugi.catalog.object.VersioningMode;
-import io.kintsugi.catalog.recovery.SnapshotUpgrader;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.format.ErasureGeometry;
@@ -23,7 +21,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// Applies snapshot rows and changes to a [StoreIndex]. It ignores those that do not affect the
 /// content of objects, which includes all that are encrypted.
@@ -64,9 +61,7 @@ final class JournalApplier {
   }
 
   private static JsonNode parse(StoredSnapshotRow stored) {
-    return JsonCodec.decode(
-        SnapshotUpgrader.upgrade(new SnapshotRow(stored.table(), stored.rowJson())).rowJson(),
-        JsonNode.class);
+    return JsonCodec.decode(stored.rowJson(), JsonNode.class);
   }
 
   private StoreIndex.BucketState bucketOf(JsonNode row) {
@@ -103,7 +98,7 @@ final class JournalApplier {
               row.path("seq").asLong(),
               info,
               row.path("marker").asBoolean(),
-              row.path("null_version").asBoolean(true)));
+              row.path("null_version").asBoolean()));
     }
   }
 
@@ -115,7 +110,7 @@ final class JournalApplier {
             new ErasureGeometry(row.path("k").asInt(), row.path("m").asInt()),
             row.path("size_bytes").asLong());
     index.addWrite(
-        row.path("live").asBoolean(true) ? share(owner, writeId) : null,
+        row.path("live").asBoolean() ? share(owner, writeId) : null,
         new SegmentWrite(
             writeId, row.path("ordinal").asInt(), layout, row.path("footer_bytes").asInt()));
   }
@@ -220,13 +215,10 @@ final class JournalApplier {
     return history;
   }
 
-  /// A key has at most one null version. That also covers changes from before versioning, which
-  /// list no deleted versions.
+  /// A key has at most one null version. The change that deleted the previous one may be missing.
   private void addVersion(
-      StoreIndex.KeyHistory history, IndexedVersion version, @Nullable List<String> deletedIds) {
-    if (deletedIds != null) {
+      StoreIndex.KeyHistory history, IndexedVersion version, List<String> deletedIds) {
       deletedIds.forEach(id -> delete(history, WriteId.parse(id)));
-    }
     if (version.nullVersion()) {
       history.versions.stream()
           .filter(IndexedVersion::nullVersion)
@@ -275,7 +267,7 @@ final class JournalApplier {
       WriteId id,
       List<WriteId> partIds,
       StoredObjectInfo stored,
-      @Nullable Boolean nullVersion) {
+      boolean nullVersion) {
     var info =
         new ObjectInfo(
             stored.sizeBytes(),
@@ -285,7 +277,7 @@ final class JournalApplier {
             stored.metadata(),
             stored.created());
     return IndexedVersion.of(
-        id, partIds, change.seq(), info, false, nullVersion == null || nullVersion);
+        id, partIds, change.seq(), info, false, nullVersion);
   }
 
   /// Saves memory: most versions have the id of their only write.

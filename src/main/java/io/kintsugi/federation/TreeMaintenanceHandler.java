@@ -110,7 +110,7 @@ final class TreeMaintenanceHandler {
             .flatMap(tree -> Optional.ofNullable(verifier.progress(tree)).stream())
             .flatMap(verification -> verification.sources().stream())
             .flatMap(source ->
-                source.ioErrorSamples().stream()
+                source.ioErrorPaths().stream()
                     .map(path ->
                         "%s:%s%s%s"
                             .formatted(

@@ -547,7 +547,7 @@ class CatalogGcIT {
         catalog.call(CREATE_UPLOAD, new CreateUpload(bucket, "u", CatalogFixture.info(0, "")));
     var pack = "packs/" + session + "-7";
     catalog.sql(
-        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o1', '%s', 'condemned')"
+        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o1', '%s', 'marked')"
             .formatted(pack));
     var part =
         new CommitPart(
@@ -616,7 +616,7 @@ class CatalogGcIT {
           .as("new commits are fenced")
           .isEqualTo("session");
       statement.execute(
-          "INSERT INTO location VALUES ('%s', 0, '%s', 'o1', '%s', '%s', 0, 9, 'landed')"
+          "INSERT INTO location VALUES ('%s', 0, '%s', 'o1', '%s', '%s', 0, 9, 'durable')"
               .formatted(
                   uuid(catalog.nextId(session)), uuid(catalog.nextId(session)), INCARNATION, pack));
       late.commit();

@@ -454,7 +454,7 @@ class CatalogOutageIT {
     var task = claim();
     var pack = "packs/" + session + "-7";
     catalog.sql(
-        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o0', '%s', 'condemned')"
+        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o0', '%s', 'marked')"
             .formatted(pack));
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var locations = new ArrayList<>(wide.locations());
@@ -612,7 +612,7 @@ class CatalogOutageIT {
             + " SELECT write_id, 'scan', 1, 'Background', abs(hashtext(write_id::text)) % 3"
             + " FROM segment WHERE write_id::text LIKE '00000000-0000-00ff-%'");
     catalog.sql(
-        "INSERT INTO location SELECT write_id, 0, write_id, 'o0', 'x', null, 0, 1, 'landed'"
+        "INSERT INTO location SELECT write_id, 0, write_id, 'o0', 'x', null, 0, 1, 'durable'"
             + " FROM segment WHERE write_id::text LIKE '00000000-0000-00ff-%'");
     catalog.sql("ANALYZE");
     long endangered = catalog.sql("SELECT count(*) FROM heal_task WHERE redundancy = 0");

@@ -309,21 +309,21 @@ class CatalogVersionsIT {
     delete("logged", "k", null);
     assertThat(
             catalog.sql(
-                "SELECT count(*) FROM change WHERE kind = 'bucket-changed'"
+                "SELECT count(*) FROM change WHERE kind = 'bucket-updated'"
                     + " AND body->>'name' = 'logged' AND body->>'versioning' = 'Suspended'"))
         .isEqualTo(1);
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM change WHERE kind = 'object-committed'"
                     + " AND body->>'bucket' = 'logged' AND body->>'nullVersion' = 'false'"
-                    + " AND body->>'died' = '[]'"))
+                    + " AND body->>'deletedVersionIds' = '[]'"))
         .isEqualTo(1);
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM change c JOIN version v ON v.seq = c.seq"
-                    + " WHERE kind = 'marker-set' AND body->>'bucket' = 'logged'"
+                    + " WHERE kind = 'delete-marker-added' AND body->>'bucket' = 'logged'"
                     + " AND replace(v.version_id::text, '-', '') = body->>'versionId' AND v.marker"
-                    + " AND body->>'nullVersion' = 'true' AND body->'died'->>0 = '"
+                    + " AND body->>'nullVersion' = 'true' AND body->'deletedVersionIds'->>0 = '"
                     + suspended.versionId()
                     + "'"))
         .isEqualTo(1);

@@ -32,20 +32,20 @@ public final class CounterAudit {
           FROM placement_count p
           LEFT JOIN unnest((string_to_array(regexp_replace(placement, ' [^ ]+/deferred', '', 'g'), ' '))[2:]) WITH ORDINALITY shard(copies, n) ON true
           LEFT JOIN unnest(string_to_array(copies, ',')) copy ON true
-      ), landed AS (
-        SELECT l.*, %s AS damaged FROM location l WHERE state = 'landed'
+      ), durable AS (
+        SELECT l.*, %s AS damaged FROM location l WHERE state = 'durable'
       ), copy(k, copy, copies, bytes) AS (
         SELECT CASE WHEN live THEN k::text ELSE 'dead' END,
                concat_ws('/', origin_id, origin_incarnation, CASE WHEN damaged THEN 'damaged' END),
                1, length
-          FROM landed JOIN segment USING (write_id)
+          FROM durable JOIN segment USING (write_id)
         UNION ALL SELECT 'dead', origin_id || '/' || origin_incarnation, 1, length FROM garbage_shard
                    WHERE origin_incarnation <> 'deferred'
         UNION ALL SELECT k, copy, -segments, -shard_bytes FROM counted WHERE copy IS NOT NULL
       ), spare(bucket_id, spare, versions, bytes) AS (
         SELECT bucket_id, (
                  SELECT min((SELECT count(DISTINCT shard_index) FROM location l
-                              WHERE l.write_id = s.write_id AND state = 'landed' AND NOT %1$s) - k)
+                              WHERE l.write_id = s.write_id AND state = 'durable' AND NOT %1$s) - k)
                    FROM segment s WHERE owner_id = version_id AND live), 1, size_bytes
           FROM version WHERE deleted_seq IS NULL AND NOT marker
         UNION ALL
@@ -84,7 +84,7 @@ public final class CounterAudit {
   private static final String DURABILITY =
       """
       WITH copy AS (
-        SELECT l.*, l.state = 'landed' AND NOT %s AS intact, origin_id = ANY(?::text[]) AS down,
+        SELECT l.*, l.state = 'durable' AND NOT %s AS intact, origin_id = ANY(?::text[]) AS down,
                o.state = 'ready' AND o.incarnation = l.origin_incarnation AS current,
                coalesce(greatest(s.verified, c.at, p.at), '-infinity') AS verified, s.owner_id
           FROM location l JOIN segment s USING (write_id) LEFT JOIN origin o USING (origin_id)
@@ -118,7 +118,7 @@ public final class CounterAudit {
       SELECT origin_id, coalesce(sum(length) FILTER (WHERE live), 0),
              coalesce(sum(length) FILTER (WHERE NOT live), 0), count(*) FILTER (WHERE live)
         FROM (SELECT origin_id, live, length FROM location JOIN segment USING (write_id)
-               WHERE state = 'landed'
+               WHERE state = 'durable'
               UNION ALL SELECT origin_id, false, length FROM garbage_shard) copy
        GROUP BY origin_id
       """;

@@ -16,25 +16,13 @@ class NodeRegisterIT {
       new Summary(List.of("new"), List.of("old", "new"), ClusterCertificates.NO_EXPIRY);
 
   @Test
-  void readsTheNodesOfTheCurrentAndOfEarlierSchemas() throws SQLException {
+  void readsLevelAndCertificatesOfRegisteredNode() throws SQLException {
     var database = TestPostgres.freshCatalog();
-    try (var register = new NodeRegister(database);
-        var connection = database.connect();
-        var sql = connection.createStatement()) {
+    try (var register = new NodeRegister(database)) {
       register(register, "a", "10.0.0.1:5701");
       assertThat(register.list().getFirst().node())
           .extracting(NodeIdentity::level, NodeIdentity::certificates)
           .containsExactly(5, CERTIFICATES);
-
-      sql.execute(
-          "ALTER TABLE node DROP level, DROP issuers, DROP trusted_authorities, DROP certificate_expires");
-      assertThat(register.list().getFirst().node())
-          .extracting(NodeIdentity::level, NodeIdentity::certificates)
-          .containsExactly(
-              0, new Summary(List.of("new"), List.of("new"), ClusterCertificates.NO_EXPIRY));
-
-      sql.execute("DROP TABLE tls_identity");
-      assertThat(register.list().getFirst().node().level()).isEqualTo(-1);
     }
   }
 

@@ -199,13 +199,6 @@ class NodeOptionsTest {
   }
 
   @Test
-  void acceptsDeprecatedGcNames() throws IOException {
-    var toml = "[collect]\ngrace = \"2s\"\n";
-    assertThat(resolve(env(toml)).gcGraceMillis()).isEqualTo(2_000);
-    assertThat(resolve(env(toml, "KINTSUGI_COLLECT_GRACE", "3s")).gcGraceMillis()).isEqualTo(3_000);
-  }
-
-  @Test
   void flagsOverrideEnvironmentWhichOverridesFile() throws IOException {
     var toml =
         """

@@ -157,13 +157,6 @@ class MemberVerticleTest {
         .containsEntry("delta", "info");
   }
 
-  @Test
-  void acceptsDeprecatedFeatureName() {
-    var response =
-        bus.request(MemberContract.SET_LOG_LEVEL, new SetLogLevel("collect", "info")).await();
-    assertThat(response.levels()).containsEntry("gc", "info").doesNotContainKey("collect");
-  }
-
   @ParameterizedTest
   @CsvSource({"scan, loud", "io.vertx, debug", "../x, debug", "nope, debug"})
   void rejectsUnknownFeatureOrLevel(String feature, String level) {

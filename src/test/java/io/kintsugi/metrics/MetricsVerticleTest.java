@@ -165,7 +165,7 @@ class MetricsVerticleTest {
         AT,
         null,
         null,
-        null,
+        List.of(),
         null);
   }
 

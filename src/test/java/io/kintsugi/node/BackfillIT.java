@@ -30,7 +30,7 @@ class BackfillIT {
       SELECT count(*) FROM segment s CROSS JOIN LATERAL generate_series(0, s.k + s.m - 1) AS i
        WHERE s.live AND s.k = %d AND NOT EXISTS (
          SELECT FROM location l WHERE l.write_id = s.write_id AND l.shard_index = i
-            AND l.state = 'landed' AND l.origin_id <> '%s')
+            AND l.state = 'durable' AND l.origin_id <> '%s')
       """;
 
   /// Excludes the wide bucket, which has no spare failure domain.

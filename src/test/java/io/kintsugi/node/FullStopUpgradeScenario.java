@@ -185,7 +185,7 @@ class FullStopUpgradeScenario {
         file(
             "kintsugi.toml",
             """
-            [collect]
+            [gc]
             grace = "10m"
             [pool]
             min_healthy_backends = 2
@@ -194,7 +194,7 @@ class FullStopUpgradeScenario {
             [cache]
             content = "off"
             [log.levels]
-            tree = "info"
+            scan = "info"
             """);
     return List.of(
         "--origins", "3", "--config", config, "--verticles", "" + previous.installVerticles(root));

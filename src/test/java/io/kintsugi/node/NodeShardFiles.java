@@ -21,7 +21,7 @@ final class NodeShardFiles {
   /// File names known to the catalog, which excludes those of abandoned writes.
   private static final String DURABLE_SHARD_NAMES =
       "SELECT replace(write_id::text, '-', '') || '.' || lpad(shard_index::text, 2, '0') || '.'"
-          + " || replace(attempt_id::text, '-', '') FROM location WHERE state = 'landed'";
+          + " || replace(attempt_id::text, '-', '') FROM location WHERE state = 'durable'";
 
   private final Path data;
   private final Path origins;

@@ -311,7 +311,7 @@ final class OperationsModel implements AutoCloseable {
                    concat_ws('.', write_id, lpad(shard_index::text, 2, '0'), attempt_id), '-', '')))
           FROM location l JOIN segment USING (write_id)
          WHERE live AND (shard_index + %d) %% (k + m) < m
-           AND write_id NOT IN (SELECT write_id FROM lost_shard) AND l.state = 'landed'
+           AND write_id NOT IN (SELECT write_id FROM lost_shard) AND l.state = 'durable'
          ORDER BY write_id, shard_index
         """
             .formatted(indexRotation));

@@ -71,7 +71,7 @@ class PoolIT {
         .query(
             "SELECT l.origin_id FROM location l JOIN segment s USING (write_id)"
                 + " JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)"
-                + " WHERE s.live AND l.state = 'landed' AND b.name = '%s' AND v.key = '%s'"
+                + " WHERE s.live AND l.state = 'durable' AND b.name = '%s' AND v.key = '%s'"
                     .formatted(bucket, key)
                 + " ORDER BY l.shard_index");
   }

@@ -38,7 +38,7 @@ class PoolMembershipIT {
 
   private static final String SHARDS_ON_ORIGIN =
       "SELECT count(*) FROM location l JOIN segment s USING (write_id)"
-          + " WHERE s.live AND l.state = 'landed' AND l.origin_id = '%s'";
+          + " WHERE s.live AND l.state = 'durable' AND l.origin_id = '%s'";
 
   @TempDir private static Path data;
   @TempDir private static Path disks;

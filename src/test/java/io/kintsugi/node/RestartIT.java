@@ -163,7 +163,7 @@ class RestartIT {
     assertThat(scanned(rest.scan(id))).isBetween(1L, OBJECTS - 1L);
     node.killJvm();
 
-    var checkpointPartition = readCheckpoint(id).path("leaf").asText();
+    var checkpointPartition = readCheckpoint(id).path("lastUnit").asText();
     var before = verifiedUpTo(checkpointPartition);
     assertThat(before).isNotEmpty();
     deleteShard(

@@ -21,7 +21,7 @@ final class ShardDamageInjector {
       SELECT concat_ws(' ', origin_id, replace(write_id::text, '-', ''),
                        replace(attempt_id::text, '-', ''), l.at_offset + length / 2, container)
         FROM location l JOIN segment s USING (write_id)
-       WHERE s.live AND shard_index = 0 AND state = 'landed' AND container IS %s
+       WHERE s.live AND shard_index = 0 AND state = 'durable' AND container IS %s
        ORDER BY s.created = (SELECT max(created) FROM segment) DESC, random() LIMIT %d
       """;
 

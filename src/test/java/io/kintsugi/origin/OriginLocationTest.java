@@ -295,7 +295,7 @@ class OriginLocationTest {
     Files.createLink(file, directory.resolve("cluster.key"));
     assertThat(reopen("box")).contains("node's own files");
 
-    // Without the directory, the origin is like one that an earlier release has stored.
+    // Without the directory, the origin is like one that was stored before the directory was set.
     fixture.with("credentialDirs", new JsonArray()).reload();
     link("secrets/a", elsewhere);
     assertThat(reopen("box")).isEqualTo(accepted);

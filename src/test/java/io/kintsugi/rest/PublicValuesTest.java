@@ -31,8 +31,8 @@ class PublicValuesTest {
   }
 
   @Test
-  void healCausesHavePublicNamesAndKeepTheirStoredLabels() {
-    assertThat(Arrays.stream(HealCause.values()).map(HealCause::publicName))
+  void healCauses() {
+    assertThat(LabeledEnum.labels(HealCause.class))
         .containsExactly(
             "scan",
             "read",
@@ -45,7 +45,6 @@ class PublicValuesTest {
             "restripe",
             "drain",
             "rebalance");
-    assertThat(LabeledEnum.labels(HealCause.class)).contains("absent", "surplus", "relay");
   }
 
   @Test

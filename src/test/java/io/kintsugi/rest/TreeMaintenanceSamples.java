@@ -34,7 +34,7 @@ final class TreeMaintenanceSamples {
                       1,
                       null,
                       List.of(new UnreadablePath("lost+found/", "permission denied: lost+found")),
-                      null),
+                      List.of()),
                   new SourceProgress("box", "", "", false, 0, 0, 0, 0, 0, "does not answer"))),
           AT.plusSeconds(60),
           List.of(

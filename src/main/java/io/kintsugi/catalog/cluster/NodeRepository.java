@@ -33,7 +33,7 @@ public final class NodeRepository {
           + IS_LIVE
           + ", ARRAY(SELECT l.name FROM lease l WHERE starts_with(l.holder, n.name || '/')"
           + " AND l.lease_until > clock_timestamp() ORDER BY l.name),"
-          + " CASE WHEN generation > 0 THEN level END AS level, certificate_expires"
+          + " level, certificate_expires"
           + " FROM node n ORDER BY name";
 
   /// The disks that were removed with the node may return in any node.

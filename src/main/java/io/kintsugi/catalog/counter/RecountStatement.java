@@ -42,7 +42,7 @@ final class RecountStatement {
                          SELECT d.shard_index, d.attempt_id FROM heal_damage d WHERE d.task_id = (
                            SELECT task_id FROM heal_task WHERE write_id = s.write_id AND state = 'open'))
                        THEN '/damaged' ELSE '' END, ',') COLLATE "C" AS copies
-                FROM location WHERE write_id = s.write_id AND state = 'landed'
+                FROM location WHERE write_id = s.write_id AND state = 'durable'
                GROUP BY shard_index) shard) l
          WHERE s.live OR l.shards IS NOT NULL
         UNION ALL

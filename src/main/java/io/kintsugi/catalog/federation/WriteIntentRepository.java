@@ -96,7 +96,7 @@ public final class WriteIntentRepository {
       "UPDATE tree_write_intent d SET due = now() + "
           + CLAIM_LEASE
           + " FROM (SELECT tree, key FROM tree_write_intent WHERE due < now()"
-          + " AND (open OR EXISTS (SELECT FROM jsonb_array_elements(pending_replicas -> 'places') p"
+          + " AND (open OR EXISTS (SELECT FROM jsonb_array_elements(pending_replicas -> 'replicas') p"
           + " WHERE p ->> 'originId' = ANY($1))) ORDER BY due LIMIT $2"
           + " FOR UPDATE SKIP LOCKED) c WHERE d.tree = c.tree AND d.key = c.key RETURNING "
           + "d.intent_id, d.tree, d.key, d.kind, d.sha256, d.size_bytes, d.created_at, d.open,"
@@ -453,7 +453,7 @@ public final class WriteIntentRepository {
   public Future<EmptyResponse> release(ReleaseWriteIntents request) {
     return db.query(
             "UPDATE tree_write_intent SET due = now() WHERE open AND pending_replicas ->> 'node' ="
-                + " $1 AND pending_replicas ->> 'life' <> $2",
+                + " $1 AND pending_replicas ->> 'processInstanceId' <> $2",
             request.node(),
             request.processInstanceId())
         .map(_ -> new EmptyResponse());

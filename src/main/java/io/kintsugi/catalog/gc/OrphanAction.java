@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.gc;
 
 import io.kintsugi.core.Pure;
+import java.util.Locale;
 
 /// The next step for an orphan candidate. An orphan is marked for deletion after a grace period,
 /// then quarantined, and deleted after a second grace period. An emptied pack skips both periods.
@@ -32,12 +33,7 @@ enum OrphanAction {
     QUARANTINED;
 
     static State fromSql(String value) {
-      return switch (value) {
-        case "seen" -> SEEN;
-        case "condemned" -> MARKED;
-        case "quarantined" -> QUARANTINED;
-        default -> throw new IllegalArgumentException("Unknown orphan state: " + value);
-      };
+      return valueOf(value.toUpperCase(Locale.ROOT));
     }
   }
 

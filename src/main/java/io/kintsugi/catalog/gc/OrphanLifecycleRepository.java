@@ -104,7 +104,7 @@ public final class OrphanLifecycleRepository {
       """;
 
   private static final String MARK_FOR_DELETION =
-      "UPDATE orphan_candidate SET state = 'condemned', marked_at = now()"
+      "UPDATE orphan_candidate SET state = 'marked', marked_at = now()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state = 'seen'";
 
   /// Runs in a transaction after the marking one, so every higher transaction id sees the mark. The
@@ -126,7 +126,7 @@ public final class OrphanLifecycleRepository {
       UPDATE orphan_candidate r SET state = 'quarantined', size_bytes = u.size, marked_at = now(),
              horizon = pg_current_xact_id()
         FROM unnest($2::text[], $3::bigint[]) AS u(name, size)
-       WHERE r.origin_id = $1 AND r.name = u.name AND r.state = 'condemned'
+       WHERE r.origin_id = $1 AND r.name = u.name AND r.state = 'marked'
       """;
 
   private static final String DELETE_PACK_COVERAGE =

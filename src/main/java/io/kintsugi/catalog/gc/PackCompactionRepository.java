@@ -54,7 +54,7 @@ public final class PackCompactionRepository {
         SELECT l.container, sum(l.length)::bigint AS bytes, count(*) AS records
           FROM location l JOIN segment s USING (write_id)
          WHERE l.origin_id = $1 AND l.origin_incarnation = $2 AND l.container = ANY($3::text[])
-           AND l.state = 'landed' AND s.live
+           AND l.state = 'durable' AND s.live
          GROUP BY l.container
       )
       SELECT u.name, u.size, coalesce(v.bytes, 0), coalesce(v.records, 0)
@@ -87,7 +87,7 @@ public final class PackCompactionRepository {
           FROM input w
          WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
            AND l.attempt_id = w.old_attempt AND l.origin_id = $1 AND l.origin_incarnation = $2
-           AND l.container = $3 AND l.length = w.length AND l.state = 'landed'
+           AND l.container = $3 AND l.length = w.length AND l.state = 'durable'
         RETURNING l.write_id, l.shard_index, w.old_attempt
       ), garbage AS (
         INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id, origin_incarnation,

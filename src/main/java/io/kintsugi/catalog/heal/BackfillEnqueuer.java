@@ -66,7 +66,7 @@ public final class BackfillEnqueuer {
              GROUP BY p.write_id, p.m HAVING count(*) > count(DISTINCT l.shard_index)
           ), opened AS (
             INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-            SELECT w.write_id, 'surplus', 0, 'Background', w.m
+            SELECT w.write_id, 'trim', 0, 'Background', w.m
               FROM duplicated w JOIN segment s USING (write_id) WHERE s.live
              ORDER BY w.write_id
             ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
@@ -75,7 +75,7 @@ public final class BackfillEnqueuer {
           SELECT (SELECT count(*) FROM opened),
                  (SELECT count(*) FROM duplicated w
                    WHERE EXISTS (SELECT FROM heal_task t WHERE t.write_id = w.write_id
-                                    AND t.state = 'open' AND t.cause <> 'surplus'))
+                                    AND t.state = 'open' AND t.cause <> 'trim'))
           """;
 
   /// `OFFSET 0` forces key lookups for existing reports, regardless of planner statistics.

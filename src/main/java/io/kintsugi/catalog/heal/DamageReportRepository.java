@@ -72,7 +72,7 @@ public final class DamageReportRepository {
             JOIN heal_priority p2 ON p2.class = b.class
            CROSS JOIN LATERAL (
                  SELECT count(DISTINCT l.shard_index)::int AS intact FROM location l
-                  WHERE l.write_id = h.write_id AND l.state = 'landed'
+                  WHERE l.write_id = h.write_id AND l.state = 'durable'
                     AND l.shard_index || '.' || l.attempt_id <> ALL (h.lost)
                     AND l.origin_id || '/' || l.origin_incarnation
                         = ANY ((SELECT origins FROM usable)::text[])) n

@@ -60,7 +60,7 @@ public final class HealBatchTransaction {
                SET attempt_id = w.attempt_id, origin_id = w.origin_id,
                    origin_incarnation = w.incarnation, container = w.container,
                    at_offset = w.at_offset, length = coalesce(w.length, l.length),
-                   state = 'landed'
+                   state = 'durable'
               FROM input w JOIN location b ON b.write_id = w.write_id
                 AND b.shard_index = w.shard_index
                                          AND b.attempt_id = w.old_attempt

@@ -26,7 +26,7 @@ public final class RepairHistoryQuery {
                               AND l.container IS NULL AND c.depth = 'deep' AND c.at >= s.created
           LEFT JOIN pack_coverage p ON p.origin_id = l.origin_id AND p.pack = l.container
                               AND p.depth = 'deep' AND p.at >= s.created
-         WHERE s.write_id = $1 AND l.state = 'landed') shard
+         WHERE s.write_id = $1 AND l.state = 'durable') shard
        WHERE at IS NOT NULL
       """;
 

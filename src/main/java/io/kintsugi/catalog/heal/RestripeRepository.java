@@ -106,21 +106,21 @@ public final class RestripeRepository {
          WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s END
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-        SELECT write_id, 'relay', 0, 'Background', m FROM mismatched
+        SELECT write_id, 'restripe', 0, 'Background', m FROM mismatched
          WHERE (replicated OR fits) AND NOT $8
          ORDER BY write_id
         ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
         RETURNING write_id
       ), converted AS (
-        UPDATE heal_task h SET cause = CASE WHEN c.fits THEN 'relay' ELSE 'drain' END, due = now()
+        UPDATE heal_task h SET cause = CASE WHEN c.fits THEN 'restripe' ELSE 'drain' END, due = now()
           FROM mismatched c CROSS JOIN LATERAL (
                SELECT task_id FROM heal_task t
                 WHERE t.write_id = c.write_id AND t.state = 'open' AND t.owner IS NULL
                   AND NOT t.unrecoverable AND NOT c.replicated AND NOT $8
                   AND CASE WHEN c.fits
                            THEN t.cause IN ('drain', 'rebalance')
-                                OR (t.cause <> 'relay' AND t.failures > 0)
-                           ELSE t.cause = 'relay' AND t.failures > 0 AND EXISTS (
+                                OR (t.cause <> 'restripe' AND t.failures > 0)
+                           ELSE t.cause = 'restripe' AND t.failures > 0 AND EXISTS (
                                 SELECT FROM location l JOIN origin_drain d USING (origin_id)
                                  WHERE l.write_id = c.write_id AND d.state = 'running') END
                   FOR UPDATE SKIP LOCKED) waiting
@@ -136,7 +136,7 @@ public final class RestripeRepository {
 
   /// SQL condition: task `t` is an unclaimed restripe of a segment after `$1` and up to `$2`.
   private static final String IS_QUEUED =
-      "t.state = 'open' AND t.owner IS NULL AND t.cause = 'relay' AND t.write_id > $1"
+      "t.state = 'open' AND t.owner IS NULL AND t.cause = 'restripe' AND t.write_id > $1"
           + " AND ($2::uuid IS NULL OR t.write_id <= $2)";
 
   /// Waits for concurrent damage reports on these tasks, so that [#DEQUEUE] sees them.

@@ -68,7 +68,7 @@ public final class ShardLocationUpdater {
                SET attempt_id = w.attempt_id, origin_id = w.origin_id,
                    origin_incarnation = w.incarnation, container = w.container,
                    at_offset = w.at_offset, length = coalesce(w.length, s.shard_bytes),
-                   state = CASE WHEN w.durable THEN 'landed' ELSE 'missed' END
+                   state = CASE WHEN w.durable THEN 'durable' ELSE 'missed' END
               FROM input w, segment s
              WHERE s.write_id = $11 AND l.write_id = $11 AND l.shard_index = w.shard_index
                AND l.attempt_id = w.old_attempt
@@ -104,7 +104,7 @@ public final class ShardLocationUpdater {
                                   container, at_offset, length, state)
             SELECT s.write_id, w.shard_index, w.attempt_id, w.origin_id, w.incarnation, w.container,
                    w.at_offset, coalesce(w.length, s.shard_bytes),
-                   CASE WHEN w.durable THEN 'landed' ELSE 'missed' END
+                   CASE WHEN w.durable THEN 'durable' ELSE 'missed' END
               FROM input w JOIN segment s ON s.write_id = $11
              WHERE $12 OR NOT EXISTS (
                SELECT FROM location l JOIN origin o USING (origin_id)

@@ -51,14 +51,14 @@ final class ChangeEventMapper {
       String bucket,
       String key,
       String versionId,
-      @Nullable Boolean nullVersion,
+      boolean nullVersion,
       @Nullable StoredObjectInfo info,
       @Nullable String event,
       @Nullable Map<String, String> attributes,
       @Nullable String importedId) {
     /// Returns the id that clients see, or null for the null version.
     @Nullable String publicId() {
-      if (!Boolean.FALSE.equals(nullVersion)) {
+      if (nullVersion) {
         return null;
       }
       var stored = info == null ? attributes : info.attributes();

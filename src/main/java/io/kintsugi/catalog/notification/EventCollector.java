@@ -174,7 +174,7 @@ public final class EventCollector {
         });
   }
 
-  /// Only an earlier release or a rebuild with an accepted gap leaves changes out.
+  /// Only a rebuild with an accepted gap leaves changes out.
   private static Future<?> recordGap(SqlConnection tx, long cursor) {
     LOG.warn("Bucket events lost because the change log has a gap afterSeq={}", cursor);
     return Database.run(tx, RECORD_LOSS, "The change log had a gap; its events are lost");

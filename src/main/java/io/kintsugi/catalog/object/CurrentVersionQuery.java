@@ -42,7 +42,7 @@ final class CurrentVersionQuery {
              SELECT array_agg(shard_index) AS shard_indexes, array_agg(attempt_id) AS attempt_ids,
                     array_agg(origin_id) AS origin_ids,
                     array_agg(origin_incarnation) AS incarnations,
-                    array_agg(state = 'landed') AS landed, array_agg(container) AS packs,
+                    array_agg(state = 'durable') AS durable, array_agg(container) AS packs,
                     array_agg(at_offset) AS offsets, array_agg(length) AS lengths
                FROM location WHERE write_id = s.write_id) l
           """;
@@ -76,7 +76,7 @@ final class CurrentVersionQuery {
     var attemptIds = row.getArrayOfUUIDs("attempt_ids");
     var originIds = row.getArrayOfStrings("origin_ids");
     var incarnations = row.getArrayOfStrings("incarnations");
-    var landed = row.getArrayOfBooleans("landed");
+    var durable = row.getArrayOfBooleans("durable");
     var packs = row.getArrayOfStrings("packs");
     var offsets = row.getArrayOfLongs("offsets");
     var lengths = row.getArrayOfLongs("lengths");
@@ -88,7 +88,7 @@ final class CurrentVersionQuery {
               SqlIds.hex(attemptIds[i]),
               originIds[i],
               incarnations[i],
-              landed[i],
+              durable[i],
               packs[i] == null ? null : new PackLocation(packs[i], offsets[i], lengths[i])));
     }
     locations.sort(Comparator.comparingInt(ShardLocation::index));

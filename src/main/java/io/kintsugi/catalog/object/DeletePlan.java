@@ -184,7 +184,6 @@ public final class DeletePlan {
               bucketName,
               request.key(),
               SqlIds.hex(id),
-              null,
               target.nullVersion(),
               expiry ? BucketEventType.EXPIRY.label() : null,
               sourceIds.get(id)));

@@ -41,7 +41,7 @@ public final class SegmentRowMapper {
   public static final String COLUMNS =
       SEGMENT_COLUMNS
           + ", l.shard_index, l.attempt_id,"
-          + " l.origin_id, l.origin_incarnation, l.state = 'landed' AS landed, l.container,"
+          + " l.origin_id, l.origin_incarnation, l.state = 'durable' AS durable, l.container,"
           + " l.at_offset AS pack_offset, l.length AS pack_bytes";
 
   /// Selects the segments of version or part `$1` that overlap bytes `$2` to `$3`. The first
@@ -71,9 +71,9 @@ public final class SegmentRowMapper {
       """
       INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                             length, container, at_offset, state)
-      SELECT w, i, a, o, n, b, c, f, CASE WHEN landed THEN 'landed' ELSE 'missed' END
+      SELECT w, i, a, o, n, b, c, f, CASE WHEN durable THEN 'durable' ELSE 'missed' END
         FROM unnest($1::uuid[], $2::int[], $3::uuid[], $4::text[], $5::text[], $6::bigint[],
-                    $7::text[], $8::bigint[], $9::bool[]) AS u(w, i, a, o, n, b, c, f, landed)
+                    $7::text[], $8::bigint[], $9::bool[]) AS u(w, i, a, o, n, b, c, f, durable)
       """;
 
   private static final HexFormat HEX = HexFormat.of();
@@ -194,7 +194,7 @@ public final class SegmentRowMapper {
         SqlIds.hex(row.getUUID("attempt_id")),
         row.getString("origin_id"),
         row.getString("origin_incarnation"),
-        row.getBoolean("landed"),
+        row.getBoolean("durable"),
         toPackLocation(row));
   }
 

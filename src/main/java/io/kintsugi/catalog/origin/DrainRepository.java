@@ -47,7 +47,7 @@ public final class DrainRepository {
            AND NOT EXISTS (
              SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
               WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
-                AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
+                AND x.attempt_id <> l.attempt_id AND x.state = 'durable' AND q.state = 'ready'
                 AND q.incarnation = x.origin_incarnation AND NOT x.origin_id = ANY($1::text[])
                 AND NOT EXISTS (SELECT FROM origin_outage a
                                  WHERE a.origin_id = x.origin_id AND a.is_out)
@@ -113,7 +113,7 @@ public final class DrainRepository {
       c.k = 1 AND $7::int <= (
         SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
          WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])
-           AND x.state = 'landed' AND q.state = 'ready' AND q.incarnation = x.origin_incarnation
+           AND x.state = 'durable' AND q.state = 'ready' AND q.incarnation = x.origin_incarnation
            AND NOT EXISTS (SELECT FROM origin_outage a
                             WHERE a.origin_id = x.origin_id AND a.is_out)) AND\
       """
@@ -182,7 +182,7 @@ public final class DrainRepository {
       """
       WITH totals AS (
         SELECT origin_id, count(*) AS shards, sum(length) AS bytes FROM location
-         WHERE write_id = $1 AND state = 'landed' GROUP BY origin_id
+         WHERE write_id = $1 AND state = 'durable' GROUP BY origin_id
       )
       """
           + ADD_TOTALS;

@@ -33,7 +33,7 @@ public final class OriginOutageRepository {
   /// SQL condition: location `l` is durable, and its origin `o` is ready and has the same
   /// incarnation.
   public static final String IS_VALID_LOCATION =
-      "(l.state = 'landed' AND o.state = 'ready' AND o.incarnation = l.origin_incarnation)";
+      "(l.state = 'durable' AND o.state = 'ready' AND o.incarnation = l.origin_incarnation)";
 
   private static final String LIST =
       "SELECT origin_id, since, marked_lost, is_out FROM origin_outage ORDER BY origin_id";
@@ -72,7 +72,7 @@ public final class OriginOutageRepository {
                   SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
                     LEFT JOIN origin_outage b ON b.origin_id = x.origin_id
                    WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
-                     AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
+                     AND x.attempt_id <> l.attempt_id AND x.state = 'durable' AND q.state = 'ready'
                      AND q.incarnation = x.origin_incarnation
                      AND (NOT x.origin_id = ANY($1)
                           OR (b.since, b.origin_id) > (a.since, a.origin_id)) OFFSET 0)

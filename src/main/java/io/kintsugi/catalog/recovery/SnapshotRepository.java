@@ -114,8 +114,7 @@ public final class SnapshotRepository {
   public Future<EmptyResponse> load(LoadSnapshot request) {
     fence.requireFenced();
     var byTable = new LinkedHashMap<String, List<String>>();
-    for (var stored : request.rows()) {
-      var row = SnapshotUpgrader.upgrade(stored);
+    for (var row : request.rows()) {
       if (!TABLES.contains(row.table())) {
         throw CatalogErrors.invalid("Cannot load snapshot: unknown table " + row.table());
       }
@@ -139,7 +138,7 @@ public final class SnapshotRepository {
   ///
   /// Columns added since the snapshot get their defaults. An unknown column is an error, because
   /// skipping it would silently lose data. A migration that drops or renames a column of one of
-  /// [#TABLES] must therefore also extend [SnapshotUpgrader].
+  /// [#TABLES] must therefore also translate the rows of existing snapshots.
   private static Future<?> loadTable(SqlConnection tx, String table, List<String> rows) {
     return Database.run(tx, COLUMNS, table, rows.getFirst())
         .compose(result -> {

@@ -17,7 +17,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// Inserts a batch of journaled versions and delete markers with distinct keys, and makes them
 /// current.
@@ -27,14 +26,12 @@ final class VersionReplayer {
   private static final String SUPERSEDE_PREVIOUS =
       """
       WITH head AS (
-        SELECT o.version_id, u.seq, u.at, u.replaces
-          FROM unnest($1::text[], $2::text[], $3::bigint[], $4::timestamptz[], $5::bool[])
-               AS u(bucket, key, seq, at, replaces)
+        SELECT o.version_id
+          FROM unnest($1::text[], $2::text[]) AS u(bucket, key)
           JOIN bucket b ON b.name = u.bucket
           JOIN object o ON o.bucket_id = b.bucket_id AND o.key = u.key
       ), removed AS (
-        SELECT version_id, seq, at FROM head WHERE replaces
-         UNION SELECT * FROM unnest($6::uuid[], $7::bigint[], $8::timestamptz[])
+        SELECT * FROM unnest($3::uuid[], $4::bigint[], $5::timestamptz[]) AS u(version_id, seq, at)
       ), superseded AS (
         UPDATE version v SET noncurrent = true FROM head h
          WHERE v.version_id = h.version_id AND h.version_id NOT IN (SELECT version_id FROM removed)
@@ -71,8 +68,7 @@ final class VersionReplayer {
         marker = excluded.marker, null_version = excluded.null_version
       """;
 
-  /// A version to insert. The nullable fields are absent in changes that predate versioning; such a
-  /// version is a null version that overwrites the current one.
+  /// A version to insert.
   record ReplayedVersion(
       String bucket,
       String key,
@@ -81,10 +77,10 @@ final class VersionReplayer {
       int segments,
       List<Long> partSizes,
       boolean marker,
-      @Nullable Boolean nullVersion,
-      @Nullable List<String> deletedVersionIds) {}
+      boolean nullVersion,
+      List<String> deletedVersionIds) {}
 
-  private final UnnestParameters keys = new UnnestParameters(TEXT, TEXT, LONG, TIME, BOOL);
+  private final UnnestParameters keys = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters newVersions =
       new UnnestParameters(
@@ -92,11 +88,8 @@ final class VersionReplayer {
 
   VersionReplayer add(Change change, ReplayedVersion version) {
     var at = ChangeReplayer.timeOf(change);
-    var deletedVersionIds = version.deletedVersionIds();
-    keys.add(version.bucket(), version.key(), change.seq(), at, deletedVersionIds == null);
-    if (deletedVersionIds != null) {
-      deletedVersionIds.forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
-    }
+    keys.add(version.bucket(), version.key());
+    version.deletedVersionIds().forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
     var info = version.info();
     newVersions.add(
         version.bucket(),
@@ -114,7 +107,7 @@ final class VersionReplayer {
             .map(String::valueOf)
             .collect(Collectors.joining(",", "{", "}")),
         version.marker(),
-        version.nullVersion() == null || version.nullVersion(),
+        version.nullVersion(),
         ChangeSequencer.toSortedJson(info.attributes()));
     return this;
   }

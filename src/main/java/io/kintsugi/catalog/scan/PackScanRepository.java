@@ -58,7 +58,7 @@ public final class PackScanRepository {
       """;
 
   private static final String IN_PACKS =
-      " l.origin_id = $1 AND l.container = ANY($2::text[]) AND l.state = 'landed'";
+      " l.origin_id = $1 AND l.container = ANY($2::text[]) AND l.state = 'durable'";
 
   private static final String EXPECTED =
       "SELECT l.container, min(l.origin_incarnation) AS incarnation,"
@@ -130,7 +130,7 @@ public final class PackScanRepository {
   private static final String JOIN_VERSION = " LEFT JOIN version v ON v.version_id = s.owner_id";
 
   private static final String WHERE_LIVE_IN_PACK =
-      " WHERE l.origin_id = $1 AND l.container = $2 AND l.at_offset > $3 AND l.state = 'landed'"
+      " WHERE l.origin_id = $1 AND l.container = $2 AND l.at_offset > $3 AND l.state = 'durable'"
           + " AND s.live";
 
   private final Database db;

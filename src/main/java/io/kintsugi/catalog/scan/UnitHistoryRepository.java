@@ -46,7 +46,7 @@ public final class UnitHistoryRepository {
             JOIN location l USING (write_id, attempt_id, shard_index)
             JOIN segment s USING (write_id)
             JOIN origin o ON o.origin_id = l.origin_id AND o.incarnation = l.origin_incarnation
-           WHERE s.live AND l.state = 'landed' GROUP BY 1, 2 ORDER BY 1, 2
+           WHERE s.live AND l.state = 'durable' GROUP BY 1, 2 ORDER BY 1, 2
           ON CONFLICT (origin_id, unit) DO UPDATE SET faults = f.faults + excluded.faults, at = now()
           """;
 
@@ -89,7 +89,7 @@ public final class UnitHistoryRepository {
                                 AND l.container IS NULL AND c.depth = 'deep'
             LEFT JOIN pack_coverage pc ON pc.origin_id = l.origin_id AND pc.pack = l.container
                                       AND pc.depth = 'deep'
-           WHERE s.live AND l.state = 'landed' AND o.state = 'ready'
+           WHERE s.live AND l.state = 'durable' AND o.state = 'ready'
              AND v.bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)
            GROUP BY 1, 2)
           SELECT total.*, origin_id, name, verified
@@ -111,7 +111,7 @@ public final class UnitHistoryRepository {
                                     AND l.container IS NULL AND c.depth = 'deep'
                 LEFT JOIN pack_coverage pc ON pc.origin_id = l.origin_id AND pc.pack = l.container
                                           AND pc.depth = 'deep'
-               WHERE l.origin_id = $1 AND l.state = 'landed' AND s.live
+               WHERE l.origin_id = $1 AND l.state = 'durable' AND s.live
                ORDER BY 3, 1 LIMIT 2000) oldest
        ORDER BY verified, write_id
       """;

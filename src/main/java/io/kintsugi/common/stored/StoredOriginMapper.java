@@ -25,8 +25,7 @@ public final class StoredOriginMapper {
         row.path(),
         row.state().label(),
         row.incarnation(),
-        row.created(),
-        row.safeModeReason());
+        row.created());
   }
 
   public static OriginDefined toStored(DefinitionRow row) {

@@ -160,20 +160,15 @@ public final class AccessContract {
   /// A person or application that owns credentials.
   ///
   /// @param permissions with those of the user's groups, the most that the user's tokens can have
-  /// @param identity null from a node of the previous release
   /// @param hasPassword null if it was not looked up
   public record User(
       String name,
       List<Permission> permissions,
       Instant created,
-      @Nullable UserIdentity identity,
+      UserIdentity identity,
       @Nullable Boolean hasPassword) {
     public User {
       permissions = List.copyOf(permissions);
-    }
-
-    public UserIdentity identityOrNone() {
-      return identity == null ? UserIdentity.NONE : identity;
     }
   }
 

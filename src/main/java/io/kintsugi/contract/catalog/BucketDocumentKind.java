@@ -1,27 +1,24 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonValue;
+import java.util.Locale;
 
-/// The kinds of configuration documents of a bucket or tree. The stored names are part of the
-/// journal format and must never change.
+/// The kinds of configuration documents of a bucket or tree. Their names are part of the journal
+/// format.
 public enum BucketDocumentKind {
-  POLICY("policy"),
-  ACL("acl"),
-  CORS("cors"),
-  ENCRYPTION("encryption"),
-  TAGGING("tagging"),
-  OBJECT_LOCK("object-lock"),
-  OWNERSHIP("ownership"),
-  PUBLIC_ACCESS_BLOCK("public-access-block"),
+  POLICY,
+  ACL,
+  CORS,
+  ENCRYPTION,
+  TAGGING,
+  OBJECT_LOCK,
+  OWNERSHIP,
+  PUBLIC_ACCESS_BLOCK,
 
   /// The retention policy that governs the bucket, if it has rules. It can only be read here.
-  LIFECYCLE("lifecycle");
+  LIFECYCLE;
 
-  private final String storedName;
-
-  BucketDocumentKind(String storedName) {
-    this.storedName = storedName;
-  }
+  private final String storedName = name().toLowerCase(Locale.ROOT).replace('_', '-');
 
   public static BucketDocumentKind ofStoredName(String storedName) {
     for (var kind : values()) {

@@ -1,7 +1,5 @@
 package io.kintsugi.contract.catalog;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.BucketQuota;
 import io.kintsugi.contract.model.BucketUsage;
@@ -379,7 +377,7 @@ public final class CatalogContract {
       String key,
       @Nullable String versionId,
       WritePrecondition condition,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean bypassGovernance) {
+      boolean bypassGovernance) {
     public DeleteKey(String key, @Nullable String versionId, WritePrecondition condition) {
       this(key, versionId, condition, false);
     }

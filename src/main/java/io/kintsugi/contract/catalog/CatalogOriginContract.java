@@ -1,6 +1,5 @@
 package io.kintsugi.contract.catalog;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.bus.RpcMethod;
@@ -53,7 +52,7 @@ public final class CatalogOriginContract {
       OriginLifecycle state,
       String incarnation,
       Instant created,
-      @JsonProperty("braked") @Nullable String safeModeReason) {
+      @Nullable String safeModeReason) {
     public OriginRow(
         String originId,
         OriginKind kind,

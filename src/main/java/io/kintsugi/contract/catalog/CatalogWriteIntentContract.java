@@ -1,6 +1,5 @@
 package io.kintsugi.contract.catalog;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -69,8 +68,8 @@ public final class CatalogWriteIntentContract {
   public record PendingReplica(
       String originId,
       String path,
-      @JsonProperty("seen") boolean observed,
-      @JsonProperty("stamp") @Nullable Fingerprint fingerprint,
+      boolean observed,
+      @Nullable Fingerprint fingerprint,
       boolean target) {}
 
   /// A write or delete of one key.
@@ -89,11 +88,11 @@ public final class CatalogWriteIntentContract {
       IntentKind kind,
       @Nullable String sha256,
       long sizeBytes,
-      @JsonProperty("made") Instant createdAt,
+      Instant createdAt,
       boolean open,
-      @JsonProperty("places") List<PendingReplica> pendingReplicas,
-      @JsonProperty("before") List<PendingReplica> previousReplicas,
-      @JsonProperty("beforeMade") @Nullable Instant previousCreatedAt) {
+      List<PendingReplica> pendingReplicas,
+      List<PendingReplica> previousReplicas,
+      @Nullable Instant previousCreatedAt) {
 
     public WriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);

@@ -1,40 +1,28 @@
 package io.kintsugi.contract.model;
 
-import java.util.Locale;
-
-/// Why a heal task was queued. The labels are stored in the catalog; users see [#publicName].
+/// Why a heal task was queued.
 public enum HealCause implements LabeledEnum {
-  SCAN("scan"),
-  READ("read"),
-  WRITE("write"),
+  SCAN,
+  READ,
+  WRITE,
   /// An origin was replaced.
-  REPLACE("replace"),
+  REPLACE,
   /// An origin was removed from the pool.
-  REMOVED("removed"),
+  REMOVED,
   /// An operator requested the heal.
-  REQUEST("request"),
+  REQUEST,
   /// A shard is on an origin that is out.
-  BACKFILL("absent"),
+  BACKFILL,
   /// A shard has an excess copy.
-  TRIM("surplus"),
+  TRIM,
   /// The segment does not have its bucket's layout.
-  RESTRIPE("relay"),
-  DRAIN("drain"),
-  REBALANCE("rebalance");
-
-  private final String label;
-
-  HealCause(String label) {
-    this.label = label;
-  }
-
-  public String publicName() {
-    return name().toLowerCase(Locale.ROOT);
-  }
+  RESTRIPE,
+  DRAIN,
+  REBALANCE;
 
   /// Returns the id under which all automatic heals of this cause are listed as one task.
   public String taskId() {
-    return "auto/" + publicName();
+    return "auto/" + label();
   }
 
   public boolean isDamage() {
@@ -47,12 +35,7 @@ public enum HealCause implements LabeledEnum {
   }
 
   @Override
-  public String label() {
-    return label;
-  }
-
-  @Override
   public String toString() {
-    return label;
+    return label();
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import org.jspecify.annotations.Nullable;
 
 /// The storage location of one shard of a segment.
@@ -18,7 +17,7 @@ public record ShardLocation(
     String attemptId,
     String originId,
     String incarnation,
-    @JsonProperty("landed") boolean durable,
+    boolean durable,
     @Nullable PackLocation packed) {
   /// Takes the place of the incarnation of a deferred shard. It matches no origin, so there is
   /// nothing to read or to delete.

@@ -1,6 +1,5 @@
 package io.kintsugi.contract.origin;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -205,9 +204,8 @@ public final class OriginContract {
     public static final String STALLED = "stalled";
 
     public OriginState {
-      // Older nodes send no flags.
-      flags = flags == null ? List.of() : List.copyOf(flags);
-      // Holds for the reports of other nodes too, whatever their version.
+      flags = List.copyOf(flags);
+      // Holds for the reports of other nodes too.
       if (health == HealthStatus.HEALTHY && marker != MarkerState.OURS) {
         health = HealthStatus.UNKNOWN;
       }
@@ -577,7 +575,7 @@ public final class OriginContract {
   public record ShardFinding(
       String name,
       long sizeBytes,
-      @JsonProperty("evidence") ShardStatus status,
+      ShardStatus status,
       @Nullable String detail,
       boolean manifestOnly,
       boolean manifestMissing,

@@ -1,6 +1,5 @@
 package io.kintsugi.contract.origin;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
@@ -122,13 +121,13 @@ public final class OriginFileSyncContract {
       long targetReadBytes,
       long sentBytes,
       long copiedBytes,
-      @JsonProperty("checkedBytes") long verifiedBytes,
-      @JsonProperty("checkedWhole") boolean fullyVerified,
-      @JsonProperty("recipeBytes") long indexBytes,
-      @JsonProperty("sourceKnown") boolean sourceIndexCached,
-      @JsonProperty("targetKnown") boolean targetIndexCached,
-      @JsonProperty("keptAs") @Nullable String quarantinePath,
-      @JsonProperty("stamp") @Nullable Fingerprint fingerprint) {
+      long verifiedBytes,
+      boolean fullyVerified,
+      long indexBytes,
+      boolean sourceIndexCached,
+      boolean targetIndexCached,
+      @Nullable String quarantinePath,
+      @Nullable Fingerprint fingerprint) {
     /// Returns the total traffic to and from both origins.
     public long transferredBytes() {
       return sourceReadBytes + targetReadBytes + sentBytes + verifiedBytes + indexBytes;
@@ -152,7 +151,7 @@ public final class OriginFileSyncContract {
   /// @param indexBytes index data read and written
   /// @param sha256 of the data that the index was built from; null if the index was cached
   public record ChunkIndexStats(
-      long readBytes, @JsonProperty("recipeBytes") long indexBytes, @Nullable String sha256) {}
+      long readBytes, long indexBytes, @Nullable String sha256) {}
 
   private OriginFileSyncContract() {}
 }

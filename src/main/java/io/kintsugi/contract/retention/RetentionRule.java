@@ -1,7 +1,5 @@
 package io.kintsugi.contract.retention;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +27,7 @@ public record RetentionRule(
     @Nullable Long abortUploadsAfterMillis,
     @Nullable RetentionFilter filter,
     @Nullable Instant expireAt,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) boolean plainPrefix) {
+    boolean plainPrefix) {
   public static final int MAX_KEEP_NONCURRENT = 100;
 
   public RetentionRule {

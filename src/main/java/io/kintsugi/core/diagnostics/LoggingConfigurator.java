@@ -26,17 +26,6 @@ public final class LoggingConfigurator {
   private static final List<String> LEVELS =
       List.of("trace", "debug", "info", "warn", "error", "off");
 
-  /// Former package names, which existing configuration files may still use.
-  private static final Map<String, String> DEPRECATED_ALIASES =
-      Map.of(
-          "collect", "gc",
-          "tree", "federation",
-          "kernel", "core",
-          "mirror", "delta",
-          "offline", "common",
-          "route", "common",
-          "session", "common");
-
   private LoggingConfigurator() {}
 
   /// Sets the log format and levels of the process.
@@ -68,28 +57,27 @@ public final class LoggingConfigurator {
   /// Sets the level of one feature, or of `root`.
   public static void setLevel(String name, String level) {
     requireValidLevel(name, level);
-    logger(DEPRECATED_ALIASES.getOrDefault(name, name))
+    logger(name)
         .setLevel(Level.valueOf(level.toUpperCase(Locale.ROOT)));
   }
 
   /// Makes a feature inherit the root level again, or sets `root` back to its default.
   public static void resetLevel(String name) {
-    logger(DEPRECATED_ALIASES.getOrDefault(name, name))
+    logger(name)
         .setLevel(name.equals(ROOT) ? Level.INFO : null);
   }
 
   /// Throws INVALID_REQUEST for an unknown feature or level.
   public static void requireValidLevel(String name, String level) {
-    var feature = DEPRECATED_ALIASES.getOrDefault(name, name);
     var levelName = level.toLowerCase(Locale.ROOT);
     if (!LEVELS.contains(levelName)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "level must be one of " + LEVELS + ", not " + level);
     }
-    if (!feature.equals(ROOT) && !feature.equals(LogLayout.NODE) && !isFeature(feature)) {
+    if (!name.equals(ROOT) && !name.equals(LogLayout.NODE) && !isFeature(name)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "Unknown feature " + feature + ". Use a name from verticles.json, node or root.");
+          "Unknown feature " + name + ". Use a name from verticles.json, node or root.");
     }
   }
 

@@ -51,8 +51,8 @@ final class SourceVerificationTask {
   private long readBytes;
   private long unreadable;
   private long corrupt;
-  private final Map<String, UnreadablePath> unreadableSamples = new LinkedHashMap<>();
-  private final Set<String> ioErrorSamples = new TreeSet<>(Utf8Order.COMPARATOR);
+  private final Map<String, UnreadablePath> unreadablePaths = new LinkedHashMap<>();
+  private final Set<String> ioErrorPaths = new TreeSet<>(Utf8Order.COMPARATOR);
   private @Nullable String error;
 
   /// Like `error`, but kept during the next attempt until that has verified a file.
@@ -88,17 +88,17 @@ final class SourceVerificationTask {
     unreadable = checkpoint.unreadable();
     corrupt = checkpoint.corrupt();
     checkpoint
-        .unreadableSamples()
-        .forEach(skipped -> unreadableSamples.put(skipped.path(), skipped));
-    ioErrorSamples.addAll(checkpoint.ioErrorSamples());
+        .unreadablePaths()
+        .forEach(skipped -> unreadablePaths.put(skipped.path(), skipped));
+    ioErrorPaths.addAll(checkpoint.ioErrorPaths());
     rateLimiter = newRateLimiter(env, tree);
     retryAtNanos = env.nanos();
   }
 
-  /// @param ioErrorSamples those of the previous run, which stand until this one has passed them
-  static SourceProgress initialProgress(Source source, List<String> ioErrorSamples) {
+  /// @param ioErrorPaths those of the previous run, which stand until this one has passed them
+  static SourceProgress initialProgress(Source source, List<String> ioErrorPaths) {
     return new SourceProgress(
-        source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null, null, ioErrorSamples);
+        source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null, List.of(), ioErrorPaths);
   }
 
   SourceProgress progress() {
@@ -113,8 +113,8 @@ final class SourceVerificationTask {
         unreadable,
         corrupt,
         error,
-        List.copyOf(unreadableSamples.values()),
-        List.copyOf(ioErrorSamples));
+        List.copyOf(unreadablePaths.values()),
+        List.copyOf(ioErrorPaths));
   }
 
   boolean isEnded() {
@@ -174,7 +174,7 @@ final class SourceVerificationTask {
     cursor.drainUnreadable().forEach(skipped -> recordUnreadable(skipped.path(), skipped.reason()));
     if (cursor.isExhausted()) {
       ended = true;
-      ioErrorSamples.removeIf(this::isAhead);
+      ioErrorPaths.removeIf(this::isAhead);
       done.complete();
       return;
     }
@@ -231,10 +231,10 @@ final class SourceVerificationTask {
 
   private void advancePast(FileReplica replica, boolean ioError) {
     var path = relativePath(replica);
-    ioErrorSamples.removeIf(
+    ioErrorPaths.removeIf(
         sample -> isAhead(sample) && Utf8Order.COMPARATOR.compare(sample, path) <= 0);
-    if (ioError && ioErrorSamples.size() < MAX_UNREADABLE_SAMPLES) {
-      ioErrorSamples.add(path);
+    if (ioError && ioErrorPaths.size() < MAX_UNREADABLE_SAMPLES) {
+      ioErrorPaths.add(path);
     }
     unresolvedError = null;
     lastProgressNanos = env.nanos();
@@ -283,12 +283,12 @@ final class SourceVerificationTask {
 
   /// Ignores paths already sampled, which a resumed run may encounter again.
   private void recordUnreadable(String path, String reason) {
-    if (unreadableSamples.containsKey(path)) {
+    if (unreadablePaths.containsKey(path)) {
       return;
     }
     unreadable++;
-    if (unreadableSamples.size() < MAX_UNREADABLE_SAMPLES) {
-      unreadableSamples.put(path, new UnreadablePath(path, reason));
+    if (unreadablePaths.size() < MAX_UNREADABLE_SAMPLES) {
+      unreadablePaths.put(path, new UnreadablePath(path, reason));
     }
   }
 

@@ -268,7 +268,7 @@ public final class TreeVerifier {
 
   private SourceProgress checkpointFor(
       Tree tree, Source source, @Nullable Verification unfinished) {
-    var ioErrors = findProgress(source, lastVerification(tree)).map(SourceProgress::ioErrorSamples);
+    var ioErrors = findProgress(source, lastVerification(tree)).map(SourceProgress::ioErrorPaths);
     return findProgress(source, unfinished)
         .orElseGet(
             () -> SourceVerificationTask.initialProgress(source, ioErrors.orElse(List.of())));

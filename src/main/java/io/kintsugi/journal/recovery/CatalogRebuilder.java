@@ -387,7 +387,7 @@ public final class CatalogRebuilder {
   }
 
   /// Applies the plan and returns the restored membership. That may name further origins, because
-  /// membership files lag behind the journal and older versions did not write them.
+  /// membership files lag behind the journal.
   private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
     var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), epoch);
     return env.bus()

@@ -147,7 +147,7 @@ public final class HealResource {
 
   private static JsonObject backlogToJson(CauseBacklog backlog) {
     return new JsonObject()
-        .put("cause", backlog.cause().publicName())
+        .put("cause", backlog.cause().label())
         .put("open", backlog.open())
         .put("running", backlog.running())
         .put("completed_last_minute", backlog.completedLastMinute())
@@ -163,7 +163,7 @@ public final class HealResource {
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
         .put("mode", heal.mode().toString())
-        .put("cause", heal.cause().publicName())
+        .put("cause", heal.cause().label())
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));
   }

@@ -352,7 +352,7 @@ public final class ObjectResource {
 
   private static JsonObject toJson(Repair repair) {
     return new JsonObject()
-        .put("cause", repair.cause().publicName())
+        .put("cause", repair.cause().label())
         .put("queued_at", ResponseEnvelope.time(repair.created()))
         .put("completed_at", ResponseEnvelope.timeOrNull(repair.completed()))
         .put("outcome", repair.outcome())

@@ -223,7 +223,7 @@ public final class ScanResource {
             .put("created_at", ResponseEnvelope.time(scan.created()))
             .put("ended_at", ResponseEnvelope.timeOrNull(scan.ended()))
             .put("reason", ResponseEnvelope.reasonOrNull(scan.reason()));
-    List<String> unreachable = Objects.requireNonNullElse(scan.unreachableOrigins(), List.of());
+    List<String> unreachable = scan.unreachableOrigins();
     long shards = scan.progress().unreachableShards();
     var warning =
         "%d shards could not be checked%s; their integrity is unknown"

@@ -157,7 +157,7 @@ public final class TreeMaintenanceResource {
   private static JsonArray unreadablePaths(SourceProgress source) {
     var paths = new JsonArray();
     source
-        .unreadableSamples()
+        .unreadablePaths()
         .forEach(skipped ->
             paths.add(
                 new JsonObject().put("path", skipped.path()).put("reason", skipped.reason())));

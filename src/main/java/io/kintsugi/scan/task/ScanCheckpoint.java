@@ -1,7 +1,6 @@
 package io.kintsugi.scan.task;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
@@ -15,24 +14,22 @@ import org.jspecify.annotations.Nullable;
 /// @param priorityUnits units scanned first because they hold data of a priority bucket
 /// @param lastUnit the end of the contiguous run of finished units, or null
 /// @param inPriorityUnits whether `lastUnit` is a priority unit
-/// @param bytesTotal the logical size of the scope when the scan was created; null in older
-///   checkpoints
+/// @param bytesTotal the logical size of the scope when the scan was created
 /// @param fraction progress from 0 to 1
 /// @param incarnations the origin incarnations when the scan started
 /// @param reason why the scan ended early, or null
 /// @param watermark the commit watermark when a smart scan started, otherwise null
-/// @param nextUnits the ids of the units that follow `lastUnit` in a smart scan; null in other
-///   scans and in older checkpoints
+/// @param nextUnits the ids of the units that follow `lastUnit` in a smart scan; otherwise null
 /// @param devices the latest device checks; null until they are added for saving
 @Pure
 public record ScanCheckpoint(
-    @JsonProperty("begun") boolean started,
-    @JsonProperty("first") List<String> priorityUnits,
-    @JsonProperty("leaf") @Nullable String lastUnit,
-    @JsonProperty("inFirst") boolean inPriorityUnits,
-    @JsonProperty("figures") ScanCounters counters,
+    boolean started,
+    List<String> priorityUnits,
+    @Nullable String lastUnit,
+    boolean inPriorityUnits,
+    ScanCounters counters,
     long objectsTotal,
-    @Nullable Long bytesTotal,
+    long bytesTotal,
     double fraction,
     long activeMillis,
     Map<String, String> incarnations,

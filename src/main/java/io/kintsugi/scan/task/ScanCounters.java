@@ -3,14 +3,13 @@ package io.kintsugi.scan.task;
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Additive progress counters of a scan or scan task.
 ///
 /// @param bytes logical size of the checked segments
 /// @param physicalBytes bytes read from origins
 /// @param unreachable shards that could not be checked
-/// @param unreachableOrigins the origins of those shards; null in older checkpoints
+/// @param unreachableOrigins the origins of those shards
 @Pure
 public record ScanCounters(
     long objects,
@@ -18,11 +17,11 @@ public record ScanCounters(
     long physicalBytes,
     long issues,
     long unreachable,
-    @Nullable List<String> unreachableOrigins) {
+    List<String> unreachableOrigins) {
   static final ScanCounters NONE = new ScanCounters(0, 0, 0, 0, 0, List.of());
 
   public ScanCounters {
-    unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
+    unreachableOrigins = List.copyOf(unreachableOrigins);
   }
 
   public ScanCounters plusBytes(long scannedBytes) {
@@ -36,14 +35,9 @@ public record ScanCounters(
         physicalBytes + other.physicalBytes,
         issues + other.issues,
         unreachable + other.unreachable,
-        Stream.of(this, other)
-            .flatMap(ScanCounters::streamUnreachableOrigins)
+        Stream.concat(unreachableOrigins.stream(), other.unreachableOrigins.stream())
             .distinct()
             .sorted()
             .toList());
-  }
-
-  private Stream<String> streamUnreachableOrigins() {
-    return unreachableOrigins == null ? Stream.empty() : unreachableOrigins.stream();
   }
 }

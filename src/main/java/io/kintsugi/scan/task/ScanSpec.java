@@ -1,6 +1,5 @@
 package io.kintsugi.scan.task;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
@@ -29,15 +28,10 @@ public record ScanSpec(
     @Nullable ScanSelection selection) {
   /// What started the scan.
   public enum Trigger {
-    @JsonProperty("asked")
     ON_DEMAND,
-    @JsonProperty("interval")
     INTERVAL,
-    @JsonProperty("replace")
     ORIGIN_REPLACED,
-    @JsonProperty("verification_age")
     VERIFICATION_AGE,
-    @JsonProperty("device_failing")
     DEVICE_FAILING
   }
 

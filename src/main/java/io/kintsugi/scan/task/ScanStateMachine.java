@@ -305,12 +305,12 @@ public sealed interface ScanStateMachine {
     };
   }
 
-  /// Returns the scanned fraction of the bytes, or of the units if the size is zero or unknown.
+  /// Returns the scanned fraction of the bytes, or of the units if the size is zero.
   ///
   /// @param runningBytes the bytes checked in unfinished units
   static double fraction(Scanning scanning, long runningBytes) {
     var bytesTotal = scanning.checkpoint().bytesTotal();
-    if (bytesTotal != null && bytesTotal > 0) {
+    if (bytesTotal > 0) {
       // Objects written during the scan can exceed the total.
       return Math.min(1, (double) (scanning.totalCounters().bytes() + runningBytes) / bytesTotal);
     }

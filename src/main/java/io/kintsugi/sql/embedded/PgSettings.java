@@ -18,8 +18,8 @@ final class PgSettings {
   private static final Map<String, String> STARTUP_SETTINGS = startupSettings();
 
   /// These spare the disk of an idle node, whose heartbeats would otherwise be flushed one by one
-  /// and rewrite their whole pages every five minutes. They are not verified, because a server that
-  /// an earlier release started is safe without them.
+  /// and rewrite their whole pages every five minutes. They are not verified, because a server is
+  /// safe without them.
   private static final String TUNING = " -c wal_writer_delay=10s -c checkpoint_timeout=30min";
 
   /// Fixed when the database is created.

@@ -73,7 +73,7 @@ class DurabilityReportQueryIT {
           SELECT version_id, version_id, 0, 0, 0, size_bytes, 1, 1, 0, '', '', 1
             FROM version WHERE seq BETWEEN 100 AND 7000;
           INSERT INTO location
-          SELECT write_id, 0, write_id, 'o0', size_bytes, NULL, 0, 1, 'landed' FROM segment
+          SELECT write_id, 0, write_id, 'o0', size_bytes, NULL, 0, 1, 'durable' FROM segment
           """);
       var report = catalog.call(CatalogContract.GET_DURABILITY, new GetDurability());
       assertThat(report.bytes()).isEqualTo(7_000L * 7_001 / 2);

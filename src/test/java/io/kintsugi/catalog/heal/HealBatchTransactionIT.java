@@ -272,7 +272,7 @@ class HealBatchTransactionIT {
             + " generate_series(1, 3000)");
     catalog.sql(
         "INSERT INTO location SELECT write_id, 0, gen_random_uuid(), 'o0', 'aa',"
-            + " 'packs/00000000000000aa-1', 0, 5009, 'landed' FROM segment WHERE partition_id ="
+            + " 'packs/00000000000000aa-1', 0, 5009, 'durable' FROM segment WHERE partition_id ="
             + " -7");
     catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)"
@@ -315,7 +315,7 @@ class HealBatchTransactionIT {
     var request = new CompleteHeals(session, List.of(healed(task)));
     catalog.sql(
         "INSERT INTO orphan_candidate (origin_id, name, state)"
-            + " VALUES ('o0', 'packs/00000000000000ab-1', 'condemned')");
+            + " VALUES ('o0', 'packs/00000000000000ab-1', 'marked')");
     try {
       assertThat(catalog.expectFailure(COMPLETE_HEALS, request).detail("what"))
           .isEqualTo("session");

@@ -115,7 +115,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     var result = verified(0);
     assertThat(result.ended()).isTrue();
     assertThat(result.unreadable()).isEqualTo(2);
-    assertThat(result.unreadableSamples())
+    assertThat(result.unreadablePaths())
         .containsExactlyInAnyOrder(
             new UnreadablePath("ill", "I/O error: ill"), new UnreadablePath("lost+found/", DENIED));
     assertThat(files.hashed).containsExactlyInAnyOrder("a a", "a z");

@@ -27,50 +27,49 @@ import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
+import java.util.Locale;
 
-/// The kinds of entries in the catalog's change log. The stored names are part of the journal
-/// format and must never change.
+/// The kinds of entries in the catalog's change log. Their names are part of the journal format.
 
 public enum ChangeKind {
-  BUCKET_CREATED("bucket-created", BucketSaved.class),
-  BUCKET_UPDATED("bucket-changed", BucketSaved.class),
-  BUCKET_DELETED("bucket-deleted", BucketDeleted.class),
-  OBJECT_COMMITTED("object-committed", ObjectCommitted.class),
-  DELETE_MARKER_ADDED("marker-set", DeleteMarkerAdded.class),
-  OBJECT_DELETED("object-deleted", VersionDeleted.class),
-  UPLOAD_CREATED("upload-created", UploadCreated.class),
-  PART_COMMITTED("part-committed", PartCommitted.class),
-  UPLOAD_COMPLETED("upload-completed", UploadCompleted.class),
-  UPLOAD_ABORTED("upload-aborted", UploadAborted.class),
-  WRITES_REJECTED("writes-refused", WritesRejected.class),
-  SESSION_ADVANCED("writes-settled", SessionAdvanced.class),
-  SHARDS_MOVED("shards-moved", LocationsMoved.class),
-  SHARDS_TRIMMED("shards-trimmed", CopiesTrimmed.class),
-  SEGMENT_RESTRIPED("segment-relaid", SegmentRestriped.class),
-  ORIGIN_LOST_MARK_SET("origin-declared", LostMarkSet.class),
-  ORIGIN_RECOVERED("origin-found", OriginReference.class),
-  ORIGIN_SAVED("origin-saved", OriginSaved.class),
-  ORIGIN_DEFINED("origin-defined", OriginDefined.class),
-  ORIGIN_DROPPED("origin-dropped", OriginReference.class),
-  DRAIN_SAVED("drain-saved", DrainSaved.class),
-  TREE_SAVED("tree-saved", TreeSaved.class),
-  TREE_DROPPED("tree-dropped", TreeDropped.class),
-  TREE_OBJECT_SAVED("tree-object-saved", TreeObjectSaved.class),
-  WRITE_INTENT_RETAINED("deed-kept", IntentRetained.class),
-  WRITE_INTENT_COMPLETED("deed-ended", IntentCompleted.class),
-  POLICY_SAVED("policy-saved", PolicySaved.class),
-  BUCKET_DOCUMENT_SET("bucket-document-set", BucketDocumentSet.class),
-  VERSION_ATTRIBUTES_SET("version-attributes-set", AttributesSet.class),
-  ROW_CHANGED("row-changed", RowChanged.class),
+  BUCKET_CREATED(BucketSaved.class),
+  BUCKET_UPDATED(BucketSaved.class),
+  BUCKET_DELETED(BucketDeleted.class),
+  OBJECT_COMMITTED(ObjectCommitted.class),
+  DELETE_MARKER_ADDED(DeleteMarkerAdded.class),
+  OBJECT_DELETED(VersionDeleted.class),
+  UPLOAD_CREATED(UploadCreated.class),
+  PART_COMMITTED(PartCommitted.class),
+  UPLOAD_COMPLETED(UploadCompleted.class),
+  UPLOAD_ABORTED(UploadAborted.class),
+  WRITES_REJECTED(WritesRejected.class),
+  SESSION_ADVANCED(SessionAdvanced.class),
+  SHARDS_MOVED(LocationsMoved.class),
+  SHARDS_TRIMMED(CopiesTrimmed.class),
+  SEGMENT_RESTRIPED(SegmentRestriped.class),
+  ORIGIN_LOST_MARK_SET(LostMarkSet.class),
+  ORIGIN_RECOVERED(OriginReference.class),
+  ORIGIN_SAVED(OriginSaved.class),
+  ORIGIN_DEFINED(OriginDefined.class),
+  ORIGIN_DROPPED(OriginReference.class),
+  DRAIN_SAVED(DrainSaved.class),
+  TREE_SAVED(TreeSaved.class),
+  TREE_DROPPED(TreeDropped.class),
+  TREE_OBJECT_SAVED(TreeObjectSaved.class),
+  WRITE_INTENT_RETAINED(IntentRetained.class),
+  WRITE_INTENT_COMPLETED(IntentCompleted.class),
+  POLICY_SAVED(PolicySaved.class),
+  BUCKET_DOCUMENT_SET(BucketDocumentSet.class),
+  VERSION_ATTRIBUTES_SET(AttributesSet.class),
+  ROW_CHANGED(RowChanged.class),
 
   /// A kind written by a newer version, which this version cannot replay.
-  UNKNOWN("unknown", Record.class);
+  UNKNOWN(Record.class);
 
-  private final String storedName;
+  private final String storedName = name().toLowerCase(Locale.ROOT).replace('_', '-');
   private final Class<? extends Record> bodyType;
 
-  ChangeKind(String storedName, Class<? extends Record> bodyType) {
-    this.storedName = storedName;
+  ChangeKind(Class<? extends Record> bodyType) {
     this.bodyType = bodyType;
   }
 

@@ -1,7 +1,6 @@
 package io.kintsugi.catalog.changelog.format;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -10,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /// The bodies of changes to versions, multipart uploads and write sessions.
 
 public final class ObjectChanges {
-  /// A committed object. The last three members are null in entries that predate versioning.
+  /// A committed object.
   ///
   /// @param nullVersion whether it was written while versioning was off
   /// @param deletedVersionIds the versions it overwrote
@@ -21,8 +20,8 @@ public final class ObjectChanges {
       String versionId,
       StoredObjectInfo info,
       List<StoredSegment> segments,
-      @Nullable Boolean nullVersion,
-      @JsonProperty("died") @Nullable List<String> deletedVersionIds,
+      boolean nullVersion,
+      List<String> deletedVersionIds,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {
     public ObjectCommitted(
         String bucket,
@@ -30,8 +29,8 @@ public final class ObjectChanges {
         String versionId,
         StoredObjectInfo info,
         List<StoredSegment> segments,
-        @Nullable Boolean nullVersion,
-        @Nullable List<String> deletedVersionIds) {
+        boolean nullVersion,
+        List<String> deletedVersionIds) {
       this(bucket, key, versionId, info, segments, nullVersion, deletedVersionIds, null);
     }
   }
@@ -48,28 +47,22 @@ public final class ObjectChanges {
       String versionId,
       Instant created,
       boolean nullVersion,
-      @JsonProperty("died") List<String> deletedVersionIds,
+      List<String> deletedVersionIds,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Map<String, String> attributes) {}
 
   /// A deleted version or delete marker.
   ///
-  /// @param unused always null
-  /// @param nullVersion whether it was written while versioning was off, if that is known
+  /// @param nullVersion whether it was written while versioning was off
   /// @param event the label of its bucket event; null unless the version has expired
   /// @param importedId the id that it had at its source; null unless it was imported
   public record VersionDeleted(
       String bucket,
       String key,
       String versionId,
-      @JsonProperty("wanted") @Nullable String unused,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean nullVersion,
+      boolean nullVersion,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String importedId) {
-    public VersionDeleted(String bucket, String key, String versionId) {
-      this(bucket, key, versionId, null, null, null, null);
-    }
-  }
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String importedId) {}
 
   /// All attributes that a version has after a change.
   public record AttributesSet(
@@ -112,8 +105,8 @@ public final class ObjectChanges {
       String versionId,
       StoredObjectInfo info,
       List<CompletedPart> parts,
-      @Nullable Boolean nullVersion,
-      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {
+      boolean nullVersion,
+      List<String> deletedVersionIds) {
     public record CompletedPart(int number, String partId) {}
   }
 
@@ -125,7 +118,7 @@ public final class ObjectChanges {
   /// Tells a rebuild which writes can no longer be committed: those below the low watermark, or all
   /// if the session is closed.
   public record SessionAdvanced(
-      String sessionId, @JsonProperty("lowWater") long lowWatermark, boolean closed) {}
+      String sessionId, long lowWatermark, boolean closed) {}
 
   private ObjectChanges() {}
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.changelog.format;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -9,16 +8,13 @@ import org.jspecify.annotations.Nullable;
 
 public final class OriginChanges {
   /// The identity and state of an origin.
-  ///
-  /// @param safeModeReason ignored by a rebuild
   public record OriginSaved(
       String originId,
       String kind,
       String path,
       String state,
       String incarnation,
-      Instant created,
-      @JsonProperty("braked") @Nullable String safeModeReason) {}
+      Instant created) {}
 
   /// A version of an origin's definition. Membership files contain it too.
   ///
@@ -56,7 +52,7 @@ public final class OriginChanges {
   public record DrainSaved(
       String originId,
       @Nullable String state,
-      @JsonProperty("towards") @Nullable String targetOriginId) {}
+      @Nullable String targetOriginId) {}
 
   private OriginChanges() {}
 }

@@ -1,7 +1,5 @@
 package io.kintsugi.catalog.changelog.format;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -19,8 +17,8 @@ public final class PolicyDocuments {
       int concurrentScanners,
       boolean skipSystemObjects,
       List<String> priorityBuckets,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) List<String> scanWindows,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) Map<String, Long> maxVerificationAgeMillis) {}
+      List<String> scanWindows,
+      Map<String, Long> maxVerificationAgeMillis) {}
 
   public record StoredHealPolicy(
       long version,
@@ -72,7 +70,7 @@ public final class PolicyDocuments {
       @Nullable Long abortUploadsAfterMillis,
       @Nullable StoredRetentionFilter filter,
       @Nullable Instant expireAt,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean plainPrefix) {}
+      boolean plainPrefix) {}
 
   public record StoredRetentionFilter(
       Map<String, String> tags, @Nullable Long largerThanBytes, @Nullable Long smallerThanBytes) {}

@@ -1,6 +1,5 @@
 package io.kintsugi.catalog.changelog.format;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import org.jspecify.annotations.Nullable;
 
 /// The location of one shard.
@@ -13,7 +12,7 @@ public record StoredLocation(
     String attemptId,
     String originId,
     String incarnation,
-    @JsonProperty("landed") boolean durable,
+    boolean durable,
     @Nullable PackRange packed) {
   public record PackRange(String pack, long offset, long sizeBytes) {}
 }

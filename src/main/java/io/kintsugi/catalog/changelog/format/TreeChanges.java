@@ -1,9 +1,6 @@
 package io.kintsugi.catalog.changelog.format;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,21 +16,20 @@ public final class TreeChanges {
       long version,
       boolean writes,
       int replicationFactor,
-      @JsonProperty("care") @Nullable StoredMaintenance maintenance,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean partialListings) {}
+      @Nullable StoredMaintenance maintenance,
+      boolean partialListings) {}
 
   /// The column `tree.definition`.
   ///
-  /// @param replicationFactor null in definitions that predate the setting
+  /// @param replicationFactor null for the default
   /// @param maintenance null if not configured
   public record StoredTreeDefinition(
       List<StoredSource> sources,
       String conflicts,
       boolean writes,
       @Nullable Integer replicationFactor,
-      @JsonProperty("care") @Nullable StoredMaintenance maintenance,
-      @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY)
-          boolean partialListings) {}
+      @Nullable StoredMaintenance maintenance,
+      boolean partialListings) {}
 
   public record StoredSource(String originId, String path, int priority) {}
 
@@ -67,11 +63,11 @@ public final class TreeChanges {
       String kind,
       @Nullable String sha256,
       long sizeBytes,
-      @JsonProperty("made") Instant createdAt,
+      Instant createdAt,
       boolean open,
-      @JsonProperty("places") List<StoredReplica> pendingReplicas,
-      @JsonProperty("before") List<StoredReplica> previousReplicas,
-      @JsonProperty("beforeMade") @Nullable Instant previousCreatedAt) {}
+      List<StoredReplica> pendingReplicas,
+      List<StoredReplica> previousReplicas,
+      @Nullable Instant previousCreatedAt) {}
 
   /// The column `tree_write_intent.pending_replicas`.
   ///
@@ -79,17 +75,17 @@ public final class TreeChanges {
   /// @param object the metadata of an open write, otherwise null
   /// @param event the label of the bucket event that is due when the intent takes effect
   public record StoredReplicas(
-      @JsonProperty("places") List<StoredReplica> replicas,
+      List<StoredReplica> replicas,
       @Nullable String node,
-      @JsonProperty("life") @Nullable String processInstanceId,
+      @Nullable String processInstanceId,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredTreeObject object,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {}
 
   public record StoredReplica(
       String originId,
       String path,
-      @JsonProperty("seen") boolean observed,
-      @JsonProperty("stamp") @Nullable StoredFingerprint fingerprint,
+      boolean observed,
+      @Nullable StoredFingerprint fingerprint,
       boolean target) {}
 
   public record StoredFingerprint(long sizeBytes, Instant modified, @Nullable String tag) {}
