@@ -25,7 +25,6 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # The upgrade tests build earlier commits.
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: bin/verify --install

@@ -43,7 +43,7 @@ import software.amazon.awssdk.services.s3.model.CreateMultipartUploadRequest;
 import software.amazon.awssdk.services.s3.model.Tag;
 
 /// Fills a store with an earlier build, stops all of its nodes and opens it with this build. The
-/// property `kintsugi.previous` names a built checkout of the earlier one, such as `783eaaa3`.
+/// property `kintsugi.previous` names a built checkout of the earlier one.
 ///
 /// The earlier build is killed with heals pending. Clients must see the same objects and settings
 /// after the upgrade, and again after the catalog has been rebuilt from the origins.
@@ -155,7 +155,7 @@ class FullStopUpgradeScenario {
       var before = fill(cluster.node("n1"));
       cluster.node("n1").killJvm();
       cluster.node("n2").terminate();
-      assertRefusedBesideOldNode(cluster);
+      assertRefusedBesideOutdatedNode(cluster);
       cluster.node("n3").terminate();
       var nodes = cluster.nodesExcept();
       upgrade(nodes, before);
@@ -172,7 +172,9 @@ class FullStopUpgradeScenario {
     }
   }
 
-  private void assertRefusedBesideOldNode(RunningCluster cluster) throws Exception {
+  /// The earlier build may be recent enough to run beside this one, so its level is lowered.
+  private void assertRefusedBesideOutdatedNode(RunningCluster cluster) throws Exception {
+    cluster.query("UPDATE node SET level = level - 2 WHERE name = 'n3' RETURNING name");
     var migrations = "SELECT script FROM flyway_schema_history";
     var applied = cluster.query(migrations);
     assertThatThrownBy(cluster.node("n2")::restart)

@@ -51,9 +51,6 @@ class RollingUpgradeScenario {
     try (var cluster = new RunningCluster(root, database)) {
       start(cluster, previous);
       cluster.awaitOriginsUp(DISKS * NAMES.size());
-      // The build of level 0 refuses peers of another version, so it cannot start again.
-      boolean canRollBack =
-          !cluster.query("SELECT 1 FROM node n WHERE to_jsonb(n) -> 'level' IS NOT NULL").isEmpty();
       try (var store = new NodeS3Client(cluster.node("n1").s3Url())) {
         store.createBucket(BUCKET);
       }
@@ -69,22 +66,15 @@ class RollingUpgradeScenario {
         exercise("journal on an old node", cluster, clients);
         assertUnfinishedUpgradeIsShown(cluster, others.getFirst());
 
-        if (canRollBack) {
           replace(cluster, others.getFirst(), previous);
           exercise("rolled back", cluster, clients);
           replace(cluster, others.getFirst(), current);
-        }
         replace(cluster, others.getLast(), current);
         moveJournalTo(cluster, others);
         exercise("journal on a new node", cluster, clients);
 
-        if (canRollBack) {
           replace(cluster, last, previous);
           exercise("old node restarted", cluster, clients);
-        } else {
-          assertThatThrownBy(() -> replace(cluster, last, previous))
-              .hasMessageContaining("is incompatible with version " + BuildVersion.TEXT);
-        }
         replace(cluster, last, current);
         exercise("current build", cluster, clients);
         assertThat(cluster.node(last).rest().get("/api/v1/nodes").required("outdated")).isEmpty();

@@ -2,6 +2,7 @@ package io.kintsugi.upgrade;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
@@ -20,6 +21,9 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.upgrade.PreviousRelease.Incompatibility;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -33,34 +37,35 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// records (F3).
 class MessageCompatibilityTest {
   /// Records that pass between builds, but neither through an address nor as a journaled change.
+  /// They are named without their package, and may be private.
   private static final List<String> OTHER_RECORDS =
       List.of(
           "DatabaseReplacer$State",
-          "access.BrowserSessionCodec$Content",
-          "alert.delivery.Notification",
-          "catalog.changelog.format.PolicyDocuments$StoredHealPolicy",
-          "catalog.changelog.format.PolicyDocuments$StoredObjectLock",
-          "catalog.changelog.format.PolicyDocuments$StoredPoolConfig",
-          "catalog.changelog.format.PolicyDocuments$StoredRetentionPolicy",
-          "catalog.changelog.format.PolicyDocuments$StoredScanPolicy",
-          "catalog.changelog.format.PolicyDocuments$StoredSystemState",
-          "catalog.changelog.format.StoredChange",
-          "catalog.changelog.format.StoredSnapshotRow",
-          "catalog.changelog.format.TreeChanges$StoredReplicas",
-          "catalog.changelog.format.TreeChanges$StoredTreeDefinition",
-          "contract.TreeMaintenanceContract$Verification",
-          "contract.catalog.CatalogDirectoryContract$OriginReport",
-          "contract.catalog.CatalogHealContract$HealResult",
-          "contract.model.BucketTags",
-          "contract.origin.OriginContract$PartitionSummary",
-          "contract.origin.OriginContract$ShardFinding",
-          "contract.origin.OriginFileSyncContract$ChunkIndexStats",
-          "contract.origin.OriginFileSyncContract$SyncProgress",
-          "core.bus.FailureBody",
-          "core.bus.Heartbeat",
-          "journal.PoolMembership",
-          "scan.task.ScanCheckpoint",
-          "scan.task.ScanSpec");
+          "BrowserSessionCodec$Content",
+          "Notification",
+          "PolicyDocuments$StoredHealPolicy",
+          "PolicyDocuments$StoredObjectLock",
+          "PolicyDocuments$StoredPoolConfig",
+          "PolicyDocuments$StoredRetentionPolicy",
+          "PolicyDocuments$StoredScanPolicy",
+          "PolicyDocuments$StoredSystemState",
+          "StoredChange",
+          "StoredSnapshotRow",
+          "TreeChanges$StoredReplicas",
+          "TreeChanges$StoredTreeDefinition",
+          "TreeMaintenanceContract$Verification",
+          "CatalogDirectoryContract$OriginReport",
+          "CatalogHealContract$HealResult",
+          "BucketTags",
+          "OriginContract$PartitionSummary",
+          "OriginContract$ShardFinding",
+          "OriginFileSyncContract$ChunkIndexStats",
+          "OriginFileSyncContract$SyncProgress",
+          "FailureBody",
+          "Heartbeat",
+          "PoolMembership",
+          "ScanCheckpoint",
+          "ScanSpec");
 
   @Test
   void previousReleaseAndThisBuildReadEachOthersMessagesAndFormats() throws Exception {
@@ -68,11 +73,22 @@ class MessageCompatibilityTest {
     addAddresses(describer);
     addFormats(describer);
     for (var name : OTHER_RECORDS) {
-      var type = Class.forName("io.kintsugi." + name);
+      var type = findClass(name);
       describer.addRoot("stored " + type.getSimpleName(), type);
     }
     PreviousRelease.assertCompatible(
         "messages.txt", describer.entries(), MessageComparison::compare);
+  }
+
+  private static Class<?> findClass(String name) throws IOException, ClassNotFoundException {
+    var root = Path.of("src/main/java");
+    var source = name.replaceFirst("\\$.*", "") + ".java";
+    try (var files = Files.walk(root)) {
+      var found = files.filter(file -> file.endsWith(source)).toList();
+      assertThat(found).as(source).hasSize(1);
+      var path = root.relativize(found.getFirst().resolveSibling(name));
+      return Class.forName(path.toString().replace('/', '.'));
+    }
   }
 
   /// Omits what never leaves a node. That includes the catalog's calls, because every node runs it.
@@ -125,6 +141,25 @@ class MessageCompatibilityTest {
         assertThat(JsonCodec.decode(json.encode(), type)).as(type.getName()).isEqualTo(sent);
       }
     }
+  }
+
+  @Test
+  void changeAfterAReleaseNeedsTheNextLevelAndAReason() {
+    var reason = Map.of("format gained 2", "Only read so far.");
+    assertThatThrownBy(() -> assertAddedFormatIsCompatible("1", reason))
+        .hasMessageContaining("Set CompatibilityLevel.CURRENT to 2");
+    assertThatThrownBy(() -> assertAddedFormatIsCompatible("2", Map.of("format gained 2", "")))
+        .hasMessageContaining("format gained 2");
+    assertAddedFormatIsCompatible("2", reason);
+  }
+
+  private static void assertAddedFormatIsCompatible(String level, Map<String, String> accepted) {
+    PreviousRelease.assertCompatible(
+        "messages.txt",
+        Map.of("level", "1", "values format", "1"),
+        Map.of("level", level, "values format", "1 2"),
+        accepted,
+        MessageComparison::compare);
   }
 
   enum Color {

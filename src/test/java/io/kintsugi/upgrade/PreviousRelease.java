@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiFunction;
 import java.util.stream.Stream;
 
 /// Compares a description of this build with the one that was recorded from the previous release. A
@@ -29,32 +28,45 @@ final class PreviousRelease {
 
   private PreviousRelease() {}
 
+  /// Finds the incompatibilities between a previous and a current description.
+  interface Comparison {
+    Collection<Incompatibility> compare(Map<String, String> previous, Map<String, String> current);
+  }
+
+  /// Until the first release is recorded, a recording of this build takes its place.
   static void assertCompatible(
-      String name,
-      Map<String, String> description,
-      BiFunction<Map<String, String>, Map<String, String>, Collection<Incompatibility>> comparison)
-      throws IOException {
+      String name, Map<String, String> description, Comparison comparison) throws IOException {
     var file = DIRECTORY.resolve(name);
     var current = new TreeMap<>(description);
     current.put(LEVEL, Integer.toString(CompatibilityLevel.CURRENT));
     if (Boolean.getBoolean("kintsugi.recordRelease")) {
-      var header = "# Recorded from the previous release. Do not edit; see CONTRIBUTING.md.";
-      var lines = current.entrySet().stream().map(e -> (e.getKey() + " = " + e.getValue()).strip());
-      Files.write(file, Stream.concat(Stream.of(header), lines).toList());
+      Files.write(file, format(current));
     }
+    if (CompatibilityLevel.CURRENT == 1 && Files.notExists(file)) {
+      var recorded = parse(format(current));
+      assertThat(recorded).isEqualTo(current);
+      assertCompatible(name, recorded, current, Map.of(), comparison);
+    } else {
+      assertCompatible(name, read(file), current, read(ACCEPTED), comparison);
+    }
+  }
 
-    var previous = read(file);
+  static void assertCompatible(
+      String name,
+      Map<String, String> previous,
+      Map<String, String> current,
+      Map<String, String> accepted,
+      Comparison comparison) {
     int nextLevel = Integer.parseInt(requireNonNull(previous.get(LEVEL))) + 1;
-    assertThat(current.equals(previous) || CompatibilityLevel.CURRENT >= nextLevel)
+    assertThat(current.equals(previous) || Integer.parseInt(requireNonNull(current.get(LEVEL))) >= nextLevel)
         .withFailMessage(
             "This is the first change to %s since the release. Set CompatibilityLevel.CURRENT to %d,"
                 + " and begin this release's migrations with 'UPDATE database_identity SET level = %d'.",
             name, nextLevel, nextLevel)
         .isTrue();
 
-    var accepted = read(ACCEPTED);
     var problems = new TreeSet<String>();
-    for (var found : comparison.apply(previous, current)) {
+    for (var found : comparison.compare(previous, current)) {
       if (accepted.getOrDefault(found.change(), "").isEmpty()) {
         problems.add(found.change() + "\n    " + found.advice());
       }
@@ -70,6 +82,12 @@ final class PreviousRelease {
             """,
             String.join("\n", problems), ACCEPTED)
         .isEmpty();
+  }
+
+  private static List<String> format(Map<String, String> description) {
+    var header = "# Recorded from the previous release. Do not edit; see CONTRIBUTING.md.";
+    var lines = description.entrySet().stream().map(e -> (e.getKey() + " = " + e.getValue()).strip());
+    return Stream.concat(Stream.of(header), lines).toList();
   }
 
   private static Map<String, String> read(Path file) throws IOException {

@@ -41,8 +41,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// Compares the stored records with the golden files in `format/journal`, in which every optional
-/// member is set. Never edit these files: journals of earlier versions contain the same JSON.
+/// Compares the stored records with the golden files in `format/journal`, which must not be edited
+/// once a release has written such journals.
 class JournalFormatTest {
   private static final Map<String, Class<? extends Record>> RECORDS =
       Map.of(
