@@ -2,6 +2,6 @@ apiVersion: v2
 name: kintsugi
 description: Self-healing S3-compatible object storage
 type: application
-version: 1.0.0-rc.1
-appVersion: 1.0.0-rc.1
+version: 1.0.0-rc.2-SNAPSHOT
+appVersion: 1.0.0-rc.2-SNAPSHOT
 kubeVersion: ">=1.25.0-0"

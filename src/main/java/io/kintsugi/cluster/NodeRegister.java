@@ -2,7 +2,6 @@ package io.kintsugi.cluster;
 
 import io.kintsugi.config.ClusterCertificates;
 import io.kintsugi.config.StartupException;
-import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.sql.DatabaseRequirements;
 import io.kintsugi.sql.PgConnectionConfig;
 import java.sql.Connection;

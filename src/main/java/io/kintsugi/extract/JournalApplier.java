@@ -218,7 +218,7 @@ final class JournalApplier {
   /// A key has at most one null version. The change that deleted the previous one may be missing.
   private void addVersion(
       StoreIndex.KeyHistory history, IndexedVersion version, List<String> deletedIds) {
-      deletedIds.forEach(id -> delete(history, WriteId.parse(id)));
+    deletedIds.forEach(id -> delete(history, WriteId.parse(id)));
     if (version.nullVersion()) {
       history.versions.stream()
           .filter(IndexedVersion::nullVersion)
@@ -276,8 +276,7 @@ final class JournalApplier {
             stored.headers(),
             stored.metadata(),
             stored.created());
-    return IndexedVersion.of(
-        id, partIds, change.seq(), info, false, nullVersion);
+    return IndexedVersion.of(id, partIds, change.seq(), info, false, nullVersion);
   }
 
   /// Saves memory: most versions have the id of their only write.

@@ -152,7 +152,8 @@ final class SyntheticStore {
   void delete(ObjectChanges.ObjectCommitted commit) throws IOException {
     journal(
         ChangeKind.OBJECT_DELETED,
-        new ObjectChanges.VersionDeleted(commit.bucket(), commit.key(), commit.versionId(), true, null, null));
+        new ObjectChanges.VersionDeleted(
+            commit.bucket(), commit.key(), commit.versionId(), true, null, null));
   }
 
   /// Journals that the writes so far can no longer be committed.

@@ -1,11 +1,9 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.cli.CliResult;
-import io.kintsugi.core.BuildVersion;
 import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
@@ -66,15 +64,15 @@ class RollingUpgradeScenario {
         exercise("journal on an old node", cluster, clients);
         assertUnfinishedUpgradeIsShown(cluster, others.getFirst());
 
-          replace(cluster, others.getFirst(), previous);
-          exercise("rolled back", cluster, clients);
-          replace(cluster, others.getFirst(), current);
+        replace(cluster, others.getFirst(), previous);
+        exercise("rolled back", cluster, clients);
+        replace(cluster, others.getFirst(), current);
         replace(cluster, others.getLast(), current);
         moveJournalTo(cluster, others);
         exercise("journal on a new node", cluster, clients);
 
-          replace(cluster, last, previous);
-          exercise("old node restarted", cluster, clients);
+        replace(cluster, last, previous);
+        exercise("old node restarted", cluster, clients);
         replace(cluster, last, current);
         exercise("current build", cluster, clients);
         assertThat(cluster.node(last).rest().get("/api/v1/nodes").required("outdated")).isEmpty();

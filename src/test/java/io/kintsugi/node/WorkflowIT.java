@@ -305,7 +305,7 @@ class WorkflowIT {
   private static void assertStatus() throws Exception {
     var health = node.rest().get("/status/health");
     assertText(health, "status", "Running");
-    assertText(health, "version", "[0-9]+\\.[0-9]+\\.[0-9]+(-[0-9A-Za-z.]+)?");
+    assertText(health, "version", "[0-9]+\\.[0-9]+\\.[0-9]+(-[0-9A-Za-z.-]+)?");
     assertNumber(health, "uptime_seconds");
     for (var part : List.of("scanner", "heal", "metrics")) {
       var subsystem = health.path("subsystems").path(part);

@@ -34,8 +34,8 @@ final class PreviousRelease {
   }
 
   /// Until the first release is recorded, a recording of this build takes its place.
-  static void assertCompatible(
-      String name, Map<String, String> description, Comparison comparison) throws IOException {
+  static void assertCompatible(String name, Map<String, String> description, Comparison comparison)
+      throws IOException {
     var file = DIRECTORY.resolve(name);
     var current = new TreeMap<>(description);
     current.put(LEVEL, Integer.toString(CompatibilityLevel.CURRENT));
@@ -58,7 +58,9 @@ final class PreviousRelease {
       Map<String, String> accepted,
       Comparison comparison) {
     int nextLevel = Integer.parseInt(requireNonNull(previous.get(LEVEL))) + 1;
-    assertThat(current.equals(previous) || Integer.parseInt(requireNonNull(current.get(LEVEL))) >= nextLevel)
+    assertThat(
+            current.equals(previous)
+                || Integer.parseInt(requireNonNull(current.get(LEVEL))) >= nextLevel)
         .withFailMessage(
             "This is the first change to %s since the release. Set CompatibilityLevel.CURRENT to %d,"
                 + " and begin this release's migrations with 'UPDATE database_identity SET level = %d'.",
@@ -86,7 +88,8 @@ final class PreviousRelease {
 
   private static List<String> format(Map<String, String> description) {
     var header = "# Recorded from the previous release. Do not edit; see CONTRIBUTING.md.";
-    var lines = description.entrySet().stream().map(e -> (e.getKey() + " = " + e.getValue()).strip());
+    var lines =
+        description.entrySet().stream().map(e -> (e.getKey() + " = " + e.getValue()).strip());
     return Stream.concat(Stream.of(header), lines).toList();
   }
 

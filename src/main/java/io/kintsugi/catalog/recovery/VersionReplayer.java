@@ -89,7 +89,9 @@ final class VersionReplayer {
   VersionReplayer add(Change change, ReplayedVersion version) {
     var at = ChangeReplayer.timeOf(change);
     keys.add(version.bucket(), version.key());
-    version.deletedVersionIds().forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
+    version
+        .deletedVersionIds()
+        .forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
     var info = version.info();
     newVersions.add(
         version.bucket(),

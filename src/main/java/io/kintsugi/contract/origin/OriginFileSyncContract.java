@@ -150,8 +150,7 @@ public final class OriginFileSyncContract {
   /// @param readBytes file data read; 0 if the index was cached
   /// @param indexBytes index data read and written
   /// @param sha256 of the data that the index was built from; null if the index was cached
-  public record ChunkIndexStats(
-      long readBytes, long indexBytes, @Nullable String sha256) {}
+  public record ChunkIndexStats(long readBytes, long indexBytes, @Nullable String sha256) {}
 
   private OriginFileSyncContract() {}
 }

@@ -57,14 +57,12 @@ public final class LoggingConfigurator {
   /// Sets the level of one feature, or of `root`.
   public static void setLevel(String name, String level) {
     requireValidLevel(name, level);
-    logger(name)
-        .setLevel(Level.valueOf(level.toUpperCase(Locale.ROOT)));
+    logger(name).setLevel(Level.valueOf(level.toUpperCase(Locale.ROOT)));
   }
 
   /// Makes a feature inherit the root level again, or sets `root` back to its default.
   public static void resetLevel(String name) {
-    logger(name)
-        .setLevel(name.equals(ROOT) ? Level.INFO : null);
+    logger(name).setLevel(name.equals(ROOT) ? Level.INFO : null);
   }
 
   /// Throws INVALID_REQUEST for an unknown feature or level.

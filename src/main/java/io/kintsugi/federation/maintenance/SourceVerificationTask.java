@@ -87,9 +87,7 @@ final class SourceVerificationTask {
     readBytes = checkpoint.readBytes();
     unreadable = checkpoint.unreadable();
     corrupt = checkpoint.corrupt();
-    checkpoint
-        .unreadablePaths()
-        .forEach(skipped -> unreadablePaths.put(skipped.path(), skipped));
+    checkpoint.unreadablePaths().forEach(skipped -> unreadablePaths.put(skipped.path(), skipped));
     ioErrorPaths.addAll(checkpoint.ioErrorPaths());
     rateLimiter = newRateLimiter(env, tree);
     retryAtNanos = env.nanos();

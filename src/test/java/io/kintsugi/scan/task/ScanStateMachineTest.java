@@ -244,7 +244,9 @@ class ScanStateMachineTest {
     var resumed = startScan(JsonCodec.decode(saved, ScanCheckpoint.class), List.of());
     assertThat(ScanStateMachine.fraction(resumed, 0)).isEqualTo(0.04);
     assertThat(ScanStateMachine.fraction(resumed, 460)).isEqualTo(0.5);
-    var empty = JsonCodec.decode(saved.replace("\"bytesTotal\":1000,", "\"bytesTotal\":0,"), ScanCheckpoint.class);
+    var empty =
+        JsonCodec.decode(
+            saved.replace("\"bytesTotal\":1000,", "\"bytesTotal\":0,"), ScanCheckpoint.class);
     assertThat(ScanStateMachine.fraction(startScan(empty, List.of()), 0)).isEqualTo(0.8);
   }
 }

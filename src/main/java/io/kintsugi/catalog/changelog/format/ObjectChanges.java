@@ -117,8 +117,7 @@ public final class ObjectChanges {
 
   /// Tells a rebuild which writes can no longer be committed: those below the low watermark, or all
   /// if the session is closed.
-  public record SessionAdvanced(
-      String sessionId, long lowWatermark, boolean closed) {}
+  public record SessionAdvanced(String sessionId, long lowWatermark, boolean closed) {}
 
   private ObjectChanges() {}
 }

@@ -50,9 +50,7 @@ public final class OriginChanges {
 
   /// The state of a drain; a null `state` deletes it.
   public record DrainSaved(
-      String originId,
-      @Nullable String state,
-      @Nullable String targetOriginId) {}
+      String originId, @Nullable String state, @Nullable String targetOriginId) {}
 
   private OriginChanges() {}
 }
