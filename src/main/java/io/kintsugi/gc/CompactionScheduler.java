@@ -44,7 +44,7 @@ final class CompactionScheduler {
     this.throttle = throttle;
     this.livePercent = livePercent;
     this.period = period;
-    sessions = new WriteSessionManager(env, "collect");
+    sessions = new WriteSessionManager(env, "gc");
     monitor =
         new JobMonitor(env, TaskKind.COMPACTION, null).stalledAfter(GarbageCollector.STALL_LIMIT);
   }
