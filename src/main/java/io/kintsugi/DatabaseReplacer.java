@@ -145,7 +145,7 @@ final class DatabaseReplacer {
     return isJournaled() ? List.of(FenceCode.LOST, FenceCode.BEHIND) : List.of();
   }
 
-  /// Earlier versions did not record that they had a journal, but their local origins show it.
+  /// Local origins show the journal even if the state file is missing.
   boolean hasJournal() {
     return isJournaled()
         || config.shardOrigins().stream()

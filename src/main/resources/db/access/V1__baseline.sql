@@ -43,7 +43,7 @@ CREATE TABLE credential (
   expires     timestamptz,
   -- A policy that narrows the rights of the credential.
   policy      text,
-  disabled    boolean
+  disabled    boolean NOT NULL DEFAULT false
 );
 
 CREATE INDEX credential_by_user ON credential (user_name);

@@ -60,7 +60,7 @@ final class CredentialIssuer {
             now.truncatedTo(ChronoUnit.MILLIS),
             expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS),
             request.policy(),
-            null);
+            false);
     return new IssuedCredential(
         credential,
         token

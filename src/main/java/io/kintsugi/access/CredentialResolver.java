@@ -110,7 +110,7 @@ final class CredentialResolver {
     return identities
         .rightsOf(credential.user(), List.of())
         .map(rights -> {
-          if (credential.hasBeenDisabled() || !rights.maySignIn()) {
+          if (credential.disabled() || !rights.maySignIn()) {
             throw unknown();
           }
           return rights.applyTo(credential.toPrincipal());

@@ -385,7 +385,7 @@ final class IamImportPlan {
     var stored = existing.credentials().get(wanted.id());
     return stored != null
         && stored.credential().toPrincipal().equals(wanted.toPrincipal())
-        && stored.credential().hasBeenDisabled() == wanted.hasBeenDisabled()
+        && stored.credential().disabled() == wanted.disabled()
         && issuer.hasSecret(stored, key.secret());
   }
 }

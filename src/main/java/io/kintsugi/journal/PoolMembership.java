@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param removed ids of removed origins; an origin whose own copy lists it has left the pool
 /// @param writers ids of the origins that receive every change after `seq`. The copies that can be
 ///   reached are replaced before a change on other origins is acknowledged. Empty if the journal is
-///   *sealed*, so that any change replaces them; null if an earlier version wrote the copy
+///   *sealed*, so that any change replaces them; null until they are known
 @Pure
 public record PoolMembership(
     long seq,

@@ -126,7 +126,7 @@ class MetricsVerticleTest {
             -1,
             Map.of("-1", 2L, "0", 5L, "2", 2_499_993L),
             null,
-            null);
+            List.of());
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> catalog(() -> new DurabilityReport(List.of(bucket), 2_500_000, 9_000, AT)));

@@ -568,7 +568,7 @@ public final class RestBusStubs {
             1,
             Map.of("1", 1L, "2", 9L),
             null,
-            null);
+            List.of());
     stub(
         CatalogContract.GET_DURABILITY,
         _ -> new DurabilityReport(List.of(durability), 10, 1_000, AT));

@@ -203,7 +203,7 @@ public final class AccessContract {
       Instant created,
       @Nullable Instant expires,
       @Nullable String policy,
-      @Nullable Boolean disabled) {
+      boolean disabled) {
     public Credential {
       permissions = List.copyOf(permissions);
       grants = Map.copyOf(grants);
@@ -212,10 +212,6 @@ public final class AccessContract {
     public Credential withDisabled(boolean value) {
       return new Credential(
           id, kind, user, description, permissions, grants, created, expires, policy, value);
-    }
-
-    public boolean hasBeenDisabled() {
-      return Boolean.TRUE.equals(disabled);
     }
 
     /// Returns the caller without the policies of the user.

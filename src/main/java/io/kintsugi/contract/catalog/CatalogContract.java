@@ -598,7 +598,7 @@ public final class CatalogContract {
       int survivesLosses,
       Map<String, Long> objectsByRedundancy,
       @Nullable Instant oldestVerified,
-      @Nullable List<String> unreachableOrigins,
+      List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       boolean encryptsByDefault,
@@ -612,7 +612,7 @@ public final class CatalogContract {
         int survivesLosses,
         Map<String, Long> objectsByRedundancy,
         @Nullable Instant oldestVerified,
-        @Nullable List<String> unreachableOrigins) {
+        List<String> unreachableOrigins) {
       this(
           bucket,
           layout,
@@ -630,7 +630,7 @@ public final class CatalogContract {
 
     public BucketDurability {
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);
-      unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
+      unreachableOrigins = List.copyOf(unreachableOrigins);
     }
   }
 

@@ -260,7 +260,7 @@ public final class AccessResource {
     if (token) {
       json.put("permissions", array(credential.permissions(), Permission::label));
     } else {
-      json.put("disabled", credential.hasBeenDisabled())
+      json.put("disabled", credential.disabled())
           .put("declared", declaredKeys.contains(credential.id()));
     }
     if (credential.policy() != null) {

@@ -45,7 +45,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -305,8 +304,7 @@ public final class BucketResource {
             .put("objects_by_spare", bySpare)
             .put("awaiting_upload", toJson(durability.awaitingUpload()))
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
-    List<String> unreachable =
-        Objects.requireNonNullElse(durability.unreachableOrigins(), List.of());
+    List<String> unreachable = durability.unreachableOrigins();
     var warning =
         "Cannot reach %s; the integrity of the shards there is unknown"
             .formatted(String.join(", ", unreachable));

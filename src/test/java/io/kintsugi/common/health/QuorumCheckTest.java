@@ -95,7 +95,7 @@ class QuorumCheckTest {
             survivesLosses,
             Map.of(),
             null,
-            null,
+            List.of(),
             null,
             null,
             false,
