@@ -219,7 +219,7 @@ components:
         domain: {type: string}
         priority: {type: integer}
         health: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
-        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch]}
+        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch, other-format]}
         incarnation: {type: [string, "null"]}
         writable: {type: boolean}
         device:
@@ -349,7 +349,7 @@ components:
         domain: {type: string}
         priority: {type: integer}
         health: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
-        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch]}
+        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch, other-format]}
         incarnation: {type: [string, "null"]}
         writable: {type: boolean}
         device:

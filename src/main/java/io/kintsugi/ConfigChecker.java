@@ -1,6 +1,7 @@
 package io.kintsugi;
 
 import io.kintsugi.cluster.PeerChecker;
+import io.kintsugi.cluster.StoreGuard;
 import io.kintsugi.common.MountProbe;
 import io.kintsugi.config.CheckFinding;
 import io.kintsugi.config.ClusterCertificates;
@@ -119,6 +120,7 @@ final class ConfigChecker {
   /// Returns a summary of the configuration, or throws with the first problem.
   private static List<String> checkFiles(NodeConfig config) {
     VerticleDeploymentConfig.read(config.verticlesFile());
+    StoreGuard.requireCurrentFormat(config, /* everyDisk= */ true);
     requireWritable("data directory", config.dataDir());
     var lines = new ArrayList<String>();
     lines.add("data directory: " + config.dataDir());

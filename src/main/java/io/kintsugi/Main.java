@@ -1,5 +1,6 @@
 package io.kintsugi;
 
+import io.kintsugi.cluster.StoreGuard;
 import io.kintsugi.config.AnalyticsOptions;
 import io.kintsugi.config.CommandText;
 import io.kintsugi.config.NodeCommands;
@@ -74,6 +75,7 @@ public final class Main {
         return ConfigChecker.run(options.resolve(System.getenv()), offline, System.out) ? 0 : 1;
       }
       var config = StartupPrerequisites.resolveConfig(() -> options.resolve(System.getenv()));
+      StoreGuard.requireCurrentFormat(config, /* everyDisk= */ false);
       config.requireDisks();
       DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
       ConfigChecker.requireUsableDiskAtFirstStart(config);

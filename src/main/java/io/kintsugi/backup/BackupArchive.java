@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.FormatMismatch;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SecretCipher;
 import java.io.ByteArrayInputStream;
@@ -26,7 +27,6 @@ import java.util.zip.GZIPOutputStream;
 /// A file is a readable header line and a line with the compressed, encrypted tables. The header is
 /// authenticated with them, so any change to the file is detected before a row is parsed.
 record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schemas) {
-  private static final int VERSION = 1;
   private static final Pattern PREFIX = Pattern.compile("kintsugi-backup version=(\\d{1,9}) ");
   private static final Pattern FILE =
       Pattern.compile("(\\S+ \\S+ cluster=(\\w{1,64}) created=(\\S+))\\r?\\n(\\S+)\\s*");
@@ -75,7 +75,8 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
       }
     }
     var header =
-        "kintsugi-backup version=%s cluster=%s created=%s".formatted(VERSION, clusterId, createdAt);
+        "kintsugi-backup version=%s cluster=%s created=%s"
+            .formatted(FormatMismatch.CURRENT, clusterId, createdAt);
     var file = header + "\n" + SecretCipher.wrap(keys, header, bytes.toByteArray()) + "\n";
     if (file.length() > MAX_BACKUP_BYTES) {
       throw KintsugiException.of(
@@ -88,8 +89,11 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
 
   static BackupArchive decode(String file, KeyRing keys) throws IOException {
     var prefix = PREFIX.matcher(file);
-    if (prefix.lookingAt() && Integer.parseInt(prefix.group(1)) > VERSION) {
-      throw newerVersion("its format is version " + prefix.group(1));
+    int format = prefix.lookingAt() ? Integer.parseInt(prefix.group(1)) : FormatMismatch.CURRENT;
+    if (format != FormatMismatch.CURRENT) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot restore: " + new FormatMismatch(format).describe("the backup"));
     }
     var parts = FILE.matcher(file);
     if (!prefix.lookingAt() || !parts.matches()) {

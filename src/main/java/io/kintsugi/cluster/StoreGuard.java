@@ -13,6 +13,10 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.OriginMarker.Decoded;
+import io.kintsugi.sql.DataDirectoryLock;
+import io.kintsugi.sql.DatabaseSetupException;
+import io.kintsugi.sql.FormatStamp;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -56,6 +60,29 @@ public final class StoreGuard {
     rememberedStore = content.isEmpty() ? null : content;
   }
 
+  /// Refuses a data directory or local disks in another store format before anything is written.
+  /// The directory lock and the origins repeat this for themselves. Blocks.
+  ///
+  /// One wrong disk must not keep an existing store from starting, so disks are refused only for a
+  /// new data directory, and only if none has the current format.
+  ///
+  /// @param everyDisk refuses any such disk instead
+  /// @throws DatabaseSetupException with OLDER_FORMAT or NEWER_FORMAT
+  public static void requireCurrentFormat(NodeConfig config, boolean everyDisk) {
+    FormatStamp.requireCurrent(config.dataDir());
+    if (!everyDisk && DataDirectoryLock.hasBeenUsed(config.dataDir())) {
+      return;
+    }
+    var markers = probeDisks(config, StoreGuard::readMarker);
+    if (everyDisk || markers.values().stream().noneMatch(Decoded.Foreign.class::isInstance)) {
+      markers.forEach((disk, marker) -> {
+        if (marker instanceof Decoded.OtherFormat(var mismatch)) {
+          throw DatabaseSetupException.of("The origin at " + disk, mismatch);
+        }
+      });
+    }
+  }
+
   public boolean keyExisted() {
     return keyExisted;
   }
@@ -69,7 +96,7 @@ public final class StoreGuard {
     if (!keyExisted || config.mode() != NodeMode.SERVE || config.cluster() != null) {
       return null;
     }
-    var unmounted = probeDisks(this::findUnmounted).values();
+    var unmounted = probeDisks(config, this::findUnmounted).values();
     return unmounted.isEmpty()
         ? null
         : "a cluster key was supplied and no disk is mounted at " + String.join(", ", unmounted);
@@ -96,29 +123,33 @@ public final class StoreGuard {
   @Nullable String findConflict(String databaseStore) {
     return JoinPolicy.findStoreConflict(
         databaseStore,
-        probeDisks(StoreGuard::readStoreId),
+        probeDisks(config, StoreGuard::readStoreId),
         rememberedStore,
         storeFile.toString(),
         config.cluster() != null);
   }
 
   private static Optional<String> readStoreId(Path disk) {
+    return readMarker(disk)
+        .map(decoded -> decoded instanceof Decoded.Foreign(var marker) ? marker.clusterId() : null);
+  }
+
+  private static Optional<Decoded> readMarker(Path disk) {
     try (var in = Files.newInputStream(disk.resolve(OriginMarker.FILE_NAME))) {
-      return OriginMarker.decodeUnauthenticated(in.readNBytes(OriginMarker.MAX_BYTES + 1))
-              instanceof OriginMarker.Decoded.Foreign(var marker)
-          ? Optional.of(marker.clusterId())
-          : Optional.empty();
+      return Optional.of(
+          OriginMarker.decodeUnauthenticated(in.readNBytes(OriginMarker.MAX_BYTES + 1)));
     } catch (IOException _) {
       return Optional.empty();
     }
   }
 
   /// Examines the configured local disks in parallel, and omits those that hang.
-  private Map<String, String> probeDisks(Function<Path, Optional<String>> probe) {
-    var probes = new LinkedHashMap<Path, MountProbe<Optional<String>>>();
-    localDisks().forEach(disk -> probes.put(disk, new MountProbe<>(() -> probe.apply(disk))));
+  private static <T> Map<String, T> probeDisks(
+      NodeConfig config, Function<Path, Optional<T>> probe) {
+    var probes = new LinkedHashMap<Path, MountProbe<Optional<T>>>();
+    localDisks(config).forEach(disk -> probes.put(disk, new MountProbe<>(() -> probe.apply(disk))));
     long deadlineNanos = System.nanoTime() + DISK_TIMEOUT.toNanos();
-    var results = new LinkedHashMap<String, String>();
+    var results = new LinkedHashMap<String, T>();
     probes.forEach((disk, running) ->
         running
             .await(Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime())))
@@ -127,7 +158,7 @@ public final class StoreGuard {
     return results;
   }
 
-  private List<Path> localDisks() {
+  private static List<Path> localDisks(NodeConfig config) {
     return config.shardOrigins().stream()
         .filter(origin -> origin.kind() == OriginKind.LOCAL && origin.enabled())
         .map(origin -> Path.of(origin.settings().getOrDefault("path", "")).toAbsolutePath())

@@ -15,6 +15,8 @@ public final class ExtractException extends RuntimeException {
     NO_ORIGIN,
     WRONG_KEY,
     MIXED_STORES,
+    OLDER_FORMAT,
+    NEWER_FORMAT,
     NO_SUCH_BUCKET,
     BAD_TARGET,
     WRITE_FAILED

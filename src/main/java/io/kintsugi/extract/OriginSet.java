@@ -98,8 +98,15 @@ final class OriginSet {
     try {
       var bytes =
           SourceDisk.read(root.resolve(OriginMarker.FILE_NAME), 0, OriginMarker.MAX_BYTES + 1);
-      if (OriginMarker.decodeUnauthenticated(bytes)
-          instanceof OriginMarker.Decoded.Foreign(var marker)) {
+      var decoded = OriginMarker.decodeUnauthenticated(bytes);
+      if (decoded instanceof OriginMarker.Decoded.OtherFormat(var mismatch)) {
+        throw new ExtractException(
+            mismatch.isOlder()
+                ? ExtractException.Code.OLDER_FORMAT
+                : ExtractException.Code.NEWER_FORMAT,
+            "Cannot extract: " + mismatch.describe("the origin at " + root) + ".");
+      }
+      if (decoded instanceof OriginMarker.Decoded.Foreign(var marker)) {
         var verified = keys == null ? null : OriginMarker.decode(bytes, marker.clusterId(), keys);
         keyMatched |= verified instanceof OriginMarker.Decoded.Authentic;
         keyRefused |= verified instanceof OriginMarker.Decoded.WrongKey;

@@ -1,25 +1,28 @@
 package io.kintsugi.format;
 
 import io.kintsugi.format.ClusterKey.Purpose;
+import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The signed file in an origin's root that identifies its cluster, origin id and incarnation.
 ///
 /// The incarnation is 8 random bytes in hexadecimal. A new one is generated whenever an origin is
 /// initialized empty.
-public record OriginMarker(
-    String clusterId, String originId, String incarnation, int format, Instant created) {
+public record OriginMarker(String clusterId, String originId, String incarnation, Instant created) {
   public static final String FILE_NAME = "kintsugi-origin.json";
-  public static final int FORMAT = 1;
   public static final int MAX_BYTES = 4096;
 
   private static final int INCARNATION_CHARS = 16;
   private static final int MAX_ID_BYTES = 255;
+
+  /// How the marker begins in every format.
+  private static final Pattern FORMAT_FIELD = Pattern.compile("\\{\"format\":([1-9][0-9]{0,8}),");
 
   /// The result of decoding a marker file.
   public sealed interface Decoded {
@@ -32,6 +35,9 @@ public record OriginMarker(
     /// Names this cluster but an unknown key: the configured key is wrong or the marker is forged.
     record WrongKey(OriginMarker marker) implements Decoded {}
 
+    /// Belongs to a store that this build cannot read, whatever its cluster and key.
+    record OtherFormat(FormatMismatch mismatch) implements Decoded {}
+
     record Unreadable(String reason) implements Decoded {}
   }
 
@@ -41,7 +47,6 @@ public record OriginMarker(
     FormatStrings.require(
         FormatStrings.isLowerHex(incarnation, INCARNATION_CHARS),
         "Incarnation must be 16 hexadecimal digits");
-    FormatStrings.require(format == FORMAT, "Unsupported marker format version");
     created = created.truncatedTo(ChronoUnit.MILLIS);
   }
 
@@ -55,13 +60,18 @@ public record OriginMarker(
     return decodeMarker(source, localClusterId, keys);
   }
 
-  /// Parses a marker file of any cluster, as [Decoded.Foreign] or [Decoded.Unreadable].
+  /// Parses a marker file of any cluster. A well-formed one is [Decoded.Foreign].
   public static Decoded decodeUnauthenticated(byte[] source) {
     return decodeMarker(source, "", null);
   }
 
   private static Decoded decodeMarker(
       byte[] source, String localClusterId, @Nullable KeyRing keys) {
+    var field = FORMAT_FIELD.matcher(new String(source, StandardCharsets.ISO_8859_1));
+    int format = field.lookingAt() ? Integer.parseInt(field.group(1)) : FormatMismatch.CURRENT;
+    if (format != FormatMismatch.CURRENT) {
+      return new Decoded.OtherFormat(new FormatMismatch(format));
+    }
     if (source.length > MAX_BYTES) {
       return new Decoded.Unreadable("marker exceeds " + MAX_BYTES + " bytes");
     }
@@ -85,7 +95,7 @@ public record OriginMarker(
   private static Decoded read(byte[] source, String localClusterId, @Nullable KeyRing keys)
       throws CanonicalJsonReader.MalformedJsonException {
     var json = new CanonicalJsonReader(source, 0, source.length);
-    if (json.readLong("format") != FORMAT) {
+    if (json.readLong("format") != FormatMismatch.CURRENT) {
       throw json.malformed("unsupported format version");
     }
     var marker =
@@ -93,7 +103,6 @@ public record OriginMarker(
             json.readString("cluster_id"),
             json.readString("origin_id"),
             json.readString("incarnation"),
-            FORMAT,
             SegmentManifest.parseInstant(json.readString("created")));
     int keyId = HexFormat.fromHexDigits(json.readString("key_id"));
     String mac = json.readString("mac");
@@ -120,7 +129,7 @@ public record OriginMarker(
 
   private CanonicalJsonWriter toJsonWriter(int keyId) {
     return new CanonicalJsonWriter()
-        .putLong("format", format)
+        .putLong("format", FormatMismatch.CURRENT)
         .putString("cluster_id", clusterId)
         .putString("origin_id", originId)
         .putString("incarnation", incarnation)

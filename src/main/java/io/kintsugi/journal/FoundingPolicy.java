@@ -52,7 +52,9 @@ record FoundingPolicy(boolean clustered, boolean keyExisted, @Nullable String do
   }
 
   private static boolean isUsed(OriginState origin) {
-    return origin.marker() == MarkerState.FOREIGN || origin.marker() == MarkerState.KEY_MISMATCH;
+    return origin.marker() == MarkerState.FOREIGN
+        || origin.marker() == MarkerState.KEY_MISMATCH
+        || origin.marker() == MarkerState.OTHER_FORMAT;
   }
 
   private static boolean isUnread(OriginState origin) {

@@ -126,7 +126,7 @@ public final class OriginVerticle extends VerticleBase {
     return directory
         .start(originConfig.origins())
         .compose(_ -> {
-          requireMatchingKey(
+          requireReadableStore(
               registry.shardStates().stream()
                   .filter(origin -> env.node().equals(origin.node()))
                   .toList());
@@ -197,14 +197,16 @@ public final class OriginVerticle extends VerticleBase {
     return originDirectory == null ? Future.succeededFuture() : originDirectory.stop();
   }
 
-  /// Fails startup if the cluster key is wrong. If the key verifies any marker, it is correct and
-  /// the other markers are damaged.
-  private static void requireMatchingKey(List<OriginState> origins) {
+  /// Fails startup if the cluster key is wrong or the store has another format. If any marker
+  /// verifies, neither is the case, and the other markers are damaged or on the wrong disks.
+  private static void requireReadableStore(List<OriginState> origins) {
     if (origins.stream().anyMatch(origin -> origin.owned())) {
       return;
     }
     origins.stream()
-        .filter(origin -> origin.marker() == MarkerState.KEY_MISMATCH)
+        .filter(origin ->
+            origin.marker() == MarkerState.KEY_MISMATCH
+                || origin.marker() == MarkerState.OTHER_FORMAT)
         .findFirst()
         .ifPresent(origin -> {
           throw KintsugiException.of(
@@ -215,7 +217,9 @@ public final class OriginVerticle extends VerticleBase {
                   + origin.path()
                   + ": "
                   + origin.reason(),
-              FailureReason.KEY_FILE);
+              origin.marker() == MarkerState.KEY_MISMATCH
+                  ? FailureReason.KEY_FILE
+                  : FailureReason.ORIGIN);
         });
   }
 

@@ -35,6 +35,8 @@ final class DiskReader {
             new Content.Verified(marker, readMembership(root, marker, keys));
         case OriginMarker.Decoded.WrongKey(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.Foreign(var marker) -> new Content.OtherKey(marker);
+        case OriginMarker.Decoded.OtherFormat(var mismatch) ->
+            new Content.Unusable(mismatch.problem() + ". " + mismatch.remedy());
         case OriginMarker.Decoded.Unreadable(var reason) ->
             new Content.Unusable("has a damaged " + OriginMarker.FILE_NAME + " (" + reason + ")");
       };

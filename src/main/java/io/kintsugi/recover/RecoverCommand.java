@@ -2,6 +2,7 @@ package io.kintsugi.recover;
 
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.output.TerminalSafePrintStream;
+import io.kintsugi.cluster.StoreGuard;
 import io.kintsugi.config.NodeCommands;
 import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.RecoverOptions;
@@ -39,6 +40,7 @@ public final class RecoverCommand {
       }
       RecoverOptions options = parser.getCommand();
       var config = options.resolve(env);
+      StoreGuard.requireCurrentFormat(config, /* everyDisk= */ false);
       DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
       var input = RecoveryInput.check(options, parsed, config, env);
       configureLogging(config);

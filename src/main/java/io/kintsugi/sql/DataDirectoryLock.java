@@ -59,11 +59,13 @@ public final class DataDirectoryLock implements AutoCloseable {
     }
   }
 
-  /// Acquires the lock, creating the directory if needed. Fails immediately with DATA_IN_USE if the
-  /// lock is held.
+  /// Acquires the lock, creating and stamping the directory if needed. Fails immediately with
+  /// DATA_IN_USE if the lock is held, and before any write if the directory has another format.
   public static DataDirectoryLock acquire(Path dataDir) {
+    FormatStamp.requireCurrent(dataDir);
     try {
       OwnerOnlyFiles.createDirectory(dataDir);
+      FormatStamp.write(dataDir);
       var file = dataDir.toRealPath().resolve(LOCK_FILE);
       if (!LOCKED_FILES.add(file)) {
         throw inUse(dataDir, "this process");

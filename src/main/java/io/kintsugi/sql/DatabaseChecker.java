@@ -44,7 +44,7 @@ public final class DatabaseChecker {
     try {
       findings.addAll(DatabaseRequirements.check(primaries.getFirst().server(), nodes));
     } catch (DatabaseSetupException e) {
-      findings.add(CheckFinding.error(e.problem()));
+      findings.add(CheckFinding.error(e.problem() + "\n" + e.hint()));
     }
     findings.add(judgeCommits(status, nodes));
     int missing = status.replication().missingStandbys();

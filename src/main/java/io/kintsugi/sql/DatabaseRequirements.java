@@ -84,6 +84,7 @@ public final class DatabaseRequirements {
 
   private static DatabaseRequirements inspect(PgConnectionConfig address, int nodes) {
     try (var connection = address.connect(READ_TIMEOUT_SECONDS)) {
+      SchemaMigrator.requireCurrentFormat(address, connection);
       var requirements = new DatabaseRequirements(address, connection);
       requirements.checkServer();
       requirements.checkPrivileges();
@@ -94,7 +95,8 @@ public final class DatabaseRequirements {
     }
   }
 
-  /// Returns the errors and warnings for a cluster of this many nodes. Fails with UNREACHABLE.
+  /// Returns the errors and warnings for a cluster of this many nodes. Fails with UNREACHABLE or
+  /// OLDER_FORMAT.
   static List<CheckFinding> check(PgConnectionConfig address, int nodes) {
     return inspect(address, nodes).findings;
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.sql;
 
+import io.kintsugi.format.FormatMismatch;
 import org.jspecify.annotations.Nullable;
 
 /// Failure to start, reach or migrate the database, with a stable code and a hint for the operator.
@@ -41,6 +42,10 @@ public final class DatabaseSetupException extends RuntimeException {
     MIGRATION_FAILED,
     /// The schema is more than one release ahead of this build.
     SCHEMA_TOO_NEW,
+    /// The data directory, the database or the disks were written by a development build.
+    OLDER_FORMAT,
+    /// The data directory or the disks have a store format that this build does not know yet.
+    NEWER_FORMAT,
     /// A file could not be read or written.
     FILE_ERROR
   }
@@ -58,6 +63,16 @@ public final class DatabaseSetupException extends RuntimeException {
     this.code = code;
     this.hint = hint;
     problem = message;
+  }
+
+  /// Refuses data in another store format.
+  ///
+  /// @param subject begins the sentence
+  public static DatabaseSetupException of(String subject, FormatMismatch mismatch) {
+    return new DatabaseSetupException(
+        mismatch.isOlder() ? Code.OLDER_FORMAT : Code.NEWER_FORMAT,
+        subject + " " + mismatch.problem() + ".",
+        mismatch.remedy() + ".");
   }
 
   /// Returns the message without the code and the hint.

@@ -1,6 +1,8 @@
 package io.kintsugi.sql;
 
+import io.kintsugi.format.FormatMismatch;
 import io.kintsugi.sql.DatabaseSetupException.Code;
+import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -26,11 +28,22 @@ public final class SchemaMigrator {
 
   private static final Duration LOCK_RETRY_DELAY = Duration.ofSeconds(3);
 
+  private static final String FIND_READABLE_HISTORY =
+      "SELECT WHERE has_table_privilege(to_regclass('flyway_schema_history'), 'SELECT')";
+  private static final String FIND_OLDER_MIGRATION =
+      "SELECT FROM flyway_schema_history WHERE version = '1' AND description = 'catalog'";
+
   private SchemaMigrator() {}
 
   /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
-  /// Flyway's lock. Fails with UNREACHABLE, MIGRATION_FAILED or SCHEMA_TOO_NEW.
+  /// Flyway's lock. Fails with UNREACHABLE, OLDER_FORMAT, MIGRATION_FAILED or SCHEMA_TOO_NEW.
   public static int migrate(PgConnectionConfig address) {
+    try (var connection = address.connect()) {
+      requireCurrentFormat(address, connection);
+    } catch (SQLException failure) {
+      // Flyway retries the connection, and reports what is wrong.
+      LOG.debug("Migration history not read database={}", address, failure);
+    }
     int applied = migrate(address, LOCATION);
     requireSupportedLevel(address);
     attachJournaledTables(address);
@@ -39,6 +52,18 @@ public final class SchemaMigrator {
 
   static int migrate(PgConnectionConfig address, String location) {
     return migrate(address, flyway(address, location));
+  }
+
+  /// Fails with OLDER_FORMAT if a development build has created the schema, which shows in the name
+  /// of its first migration. Only reads.
+  static void requireCurrentFormat(PgConnectionConfig address, Connection connection)
+      throws SQLException {
+    try (var statement = connection.createStatement()) {
+      if (statement.executeQuery(FIND_READABLE_HISTORY).next()
+          && statement.executeQuery(FIND_OLDER_MIGRATION).next()) {
+        throw DatabaseSetupException.of("The database " + address, FormatMismatch.OLDER);
+      }
+    }
   }
 
   /// The schema of the next release is still usable, which lets a node restart or roll back during

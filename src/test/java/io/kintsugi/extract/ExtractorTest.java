@@ -17,6 +17,7 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.BlockForgery;
+import io.kintsugi.testing.OlderStore;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -345,6 +346,8 @@ class ExtractorTest {
     assertThat(errorCode(store.disks, Map.of("KINTSUGI_CLUSTER_KEY", "02".repeat(32))))
         .isEqualTo("WRONG_KEY");
     assertThat(errorCode(List.of(directory), WITH_KEY)).isEqualTo("NO_ORIGIN");
+    assertThat(errorCode(List.of(OlderStore.writeOrigin(directory.resolve("older"))), WITH_KEY))
+        .isEqualTo("OLDER_FORMAT");
     assertThat(target).doesNotExist();
     assertThat(extract("--bucket", "typo").expectExit(1).result().err())
         .contains("no bucket \"typo\"");

@@ -57,7 +57,7 @@ final class SyntheticStore {
       Files.createDirectories(disk.resolve("journal"));
       Files.write(
           disk.resolve(OriginMarker.FILE_NAME),
-          new OriginMarker(clusterId, "disk" + i, "0".repeat(15) + i, 1, now).encode(KEY));
+          new OriginMarker(clusterId, "disk" + i, "0".repeat(15) + i, now).encode(KEY));
       disks.add(disk);
     }
   }

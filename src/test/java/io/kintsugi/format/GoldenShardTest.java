@@ -44,8 +44,7 @@ final class GoldenShardTest {
 
   @Test
   void markerMatchesGoldenFile() {
-    var marker =
-        new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", 1, ShardSamples.CREATED);
+    var marker = new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", ShardSamples.CREATED);
     var golden = readGolden("marker");
     assertThat(OriginMarker.decode(golden, "cluster-1", ShardSamples.KEYS))
         .isEqualTo(new OriginMarker.Decoded.Authentic(marker));

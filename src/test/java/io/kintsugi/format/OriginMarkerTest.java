@@ -3,13 +3,14 @@ package io.kintsugi.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.testing.OlderStore;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 
 final class OriginMarkerTest {
   private static final OriginMarker MARKER =
-      new OriginMarker("cluster-1", "disk \"Süd\"", "0123456789abcdef", 1, ShardSamples.CREATED);
+      new OriginMarker("cluster-1", "disk \"Süd\"", "0123456789abcdef", ShardSamples.CREATED);
 
   private static OriginMarker.Decoded decode(byte[] bytes) {
     return OriginMarker.decode(bytes, "cluster-1", ShardSamples.KEYS);
@@ -21,16 +22,27 @@ final class OriginMarkerTest {
         .isEqualTo(new OriginMarker.Decoded.Authentic(MARKER));
     assertThat(new String(MARKER.encode(ShardSamples.KEY), StandardCharsets.UTF_8))
         .startsWith(
-            "{\"format\":1,\"cluster_id\":\"cluster-1\",\"origin_id\":\"disk \\\"Süd\\\"\","
+            "{\"format\":2,\"cluster_id\":\"cluster-1\",\"origin_id\":\"disk \\\"Süd\\\"\","
                 + "\"incarnation\":\"0123456789abcdef\","
                 + "\"created\":\"2026-03-01T12:34:56.789Z\",\"key_id\":\"");
   }
 
   @Test
   void markerOfOtherClusterIsForeign() {
-    var foreign = new OriginMarker("cluster-2", "disk-1", "0".repeat(16), 1, ShardSamples.CREATED);
+    var foreign = new OriginMarker("cluster-2", "disk-1", "0".repeat(16), ShardSamples.CREATED);
     assertThat(decode(foreign.encode(ShardSamples.OTHER_KEY)))
         .isEqualTo(new OriginMarker.Decoded.Foreign(foreign));
+  }
+
+  @Test
+  void otherFormatIsRecognizedUnderAnyKey() {
+    var older = OlderStore.MARKER.getBytes(StandardCharsets.UTF_8);
+    assertThat(new OriginMarker.Decoded.OtherFormat(FormatMismatch.OLDER))
+        .isEqualTo(decode(older))
+        .isEqualTo(OriginMarker.decodeAnyCluster(older, KeyRing.of(ShardSamples.OTHER_KEY)))
+        .isEqualTo(OriginMarker.decodeUnauthenticated(older));
+    assertThat(decode("{\"format\":3,\"unknown\":1}".getBytes(StandardCharsets.UTF_8)))
+        .isEqualTo(new OriginMarker.Decoded.OtherFormat(new FormatMismatch(3)));
   }
 
   @Test
@@ -68,9 +80,9 @@ final class OriginMarkerTest {
 
   @Test
   void rejectsInvalidFields() {
-    assertThatThrownBy(() -> new OriginMarker("", "o", "0".repeat(16), 1, ShardSamples.CREATED))
+    assertThatThrownBy(() -> new OriginMarker("", "o", "0".repeat(16), ShardSamples.CREATED))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> new OriginMarker("c", "o", "0".repeat(15), 1, ShardSamples.CREATED))
+    assertThatThrownBy(() -> new OriginMarker("c", "o", "0".repeat(15), ShardSamples.CREATED))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }

@@ -16,8 +16,8 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamFrame;
+import io.kintsugi.format.FormatMismatch;
 import io.kintsugi.format.JournalRecord;
-import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.upgrade.PreviousRelease.Incompatibility;
 import io.vertx.core.json.JsonObject;
@@ -114,7 +114,7 @@ class MessageCompatibilityTest {
     tables.setAccessible(true);
     describer.addValues("snapshot tables", (List<?>) requireNonNull(tables.get(null)));
     describer.addValues("journal record format", JournalRecord.FORMATS);
-    describer.addValues("marker format", List.of(OriginMarker.FORMAT));
+    describer.addValues("marker format", List.of(FormatMismatch.CURRENT));
     describer.addValues("shard format", List.of(ShardHeader.FORMAT));
     describer.addValues("stream frames", List.of(StreamFrame.Kind.values()));
     describer.addValues(

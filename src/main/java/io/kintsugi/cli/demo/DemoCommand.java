@@ -5,6 +5,8 @@ import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.UnitFormat;
+import io.kintsugi.sql.DatabaseSetupException;
+import io.kintsugi.sql.FormatStamp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -170,6 +172,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
         return Files.createTempDirectory("kintsugi-demo-");
       }
       var absolute = data.toAbsolutePath().normalize();
+      FormatStamp.requireCurrent(absolute);
       Files.createDirectories(absolute);
       try (var content = Files.list(absolute)) {
         if (content.findAny().isPresent()) {
@@ -179,6 +182,8 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
         }
       }
       return absolute;
+    } catch (DatabaseSetupException e) {
+      throw new CliException(e.code().name(), e.problem() + " " + e.hint(), e);
     } catch (IOException e) {
       throw new CliException("FAILED", "cannot create the data directory: " + e.getMessage(), e);
     }

@@ -15,7 +15,9 @@ public enum MarkerState implements LabeledEnum {
   /// Ownership cannot be determined at the moment.
   UNREADABLE,
   /// The cluster key does not verify the marker.
-  KEY_MISMATCH;
+  KEY_MISMATCH,
+  /// The marker has an older or newer store format.
+  OTHER_FORMAT;
 
   /// Maps a label that only a newer node knows to [#UNREADABLE].
   @JsonCreator

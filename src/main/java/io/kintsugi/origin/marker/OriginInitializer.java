@@ -58,7 +58,8 @@ public final class OriginInitializer {
     public boolean isMisconfigured() {
       return configRejected
           || markerState == MarkerState.FOREIGN
-          || markerState == MarkerState.KEY_MISMATCH;
+          || markerState == MarkerState.KEY_MISMATCH
+          || markerState == MarkerState.OTHER_FORMAT;
     }
 
     public boolean isOwned() {
@@ -198,7 +199,11 @@ public final class OriginInitializer {
   private Future<ShardOriginProbeResult> probe(Attempt attempt) {
     var markerDecoder = markerDecoder(attempt);
     return executor
-        .run(probeTimeout.get(), () -> ShardOriginProbeResult.probe(driver, markerDecoder), _ -> {})
+        .run(
+            probeTimeout.get(),
+            () ->
+                ShardOriginProbeResult.probe(driver, attempt.cluster().clusterId(), markerDecoder),
+            _ -> {})
         .recover(cause ->
             Future.succeededFuture(
                 ShardOriginProbeResult.failed(KintsugiException.from(cause).text())));
@@ -340,11 +345,7 @@ public final class OriginInitializer {
   private byte[] markerBytes(Attempt attempt) {
     var row = requireRow(attempt);
     return new OriginMarker(
-            attempt.cluster().clusterId(),
-            liveConfig.id(),
-            row.incarnation(),
-            OriginMarker.FORMAT,
-            row.created())
+            attempt.cluster().clusterId(), liveConfig.id(), row.incarnation(), row.created())
         .encode(keys.current());
   }
 

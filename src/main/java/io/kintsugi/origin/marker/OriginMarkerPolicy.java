@@ -61,6 +61,9 @@ public final class OriginMarkerPolicy {
       }
     }
 
+    /// The root has no marker, but holds the files of another store.
+    record OtherStore() implements Observation {}
+
     /// A partial write of the expected marker.
     record MarkerTorn() implements Observation {}
 
@@ -125,6 +128,11 @@ public final class OriginMarkerPolicy {
       case Observation.NotMounted notMounted ->
           new Step.Finish(MarkerState.UNREADABLE, notMounted.reason());
       case Observation.MarkerMissing missing -> stepWithoutMarker(facts, row, missing);
+      case Observation.OtherStore() ->
+          foreign(
+              "origin holds data that this catalog does not know, and has no marker; if a"
+                  + " development build wrote it, run that build beside this store and copy the"
+                  + " objects with 'kintsugi import'");
       case Observation.MarkerTorn() -> new Step.RewriteMarker();
       case Observation.MarkerFound(var marker) -> stepWithMarker(facts, row, marker);
     };
@@ -163,6 +171,8 @@ public final class OriginMarkerPolicy {
           new Step.Finish(
               MarkerState.KEY_MISMATCH,
               "the cluster key does not verify the marker of this cluster");
+      case OriginMarker.Decoded.OtherFormat(var mismatch) ->
+          new Step.Finish(MarkerState.OTHER_FORMAT, mismatch.describe("the origin"));
       case OriginMarker.Decoded.Unreadable(var reason) ->
           new Step.Finish(MarkerState.UNREADABLE, "the marker cannot be read: " + reason);
       case OriginMarker.Decoded.Authentic(var marker) -> stepWithVerifiedMarker(facts, row, marker);

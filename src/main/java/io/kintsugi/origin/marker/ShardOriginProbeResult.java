@@ -49,8 +49,8 @@ public record ShardOriginProbeResult(
 
   /// Probes the origin. Blocks.
   public static ShardOriginProbeResult probe(
-      StorageDriver driver, Function<byte[], Observation> markerDecoder) {
-    var result = probeRoot(driver, markerDecoder);
+      StorageDriver driver, String clusterId, Function<byte[], Observation> markerDecoder) {
+    var result = probeRoot(driver, clusterId, markerDecoder);
     boolean unmarked =
         result.observation instanceof Observation.RootMissing
             || result.observation instanceof Observation.MarkerMissing;
@@ -59,11 +59,15 @@ public record ShardOriginProbeResult(
   }
 
   private static ShardOriginProbeResult probeRoot(
-      StorageDriver driver, Function<byte[], Observation> markerDecoder) {
+      StorageDriver driver, String clusterId, Function<byte[], Observation> markerDecoder) {
     try {
       var identity = driver.identity();
       var observation = readMarker(driver, markerDecoder);
       boolean hasMarker = observation instanceof Observation.MarkerFound;
+      boolean isEmpty = observation.equals(new Observation.MarkerMissing(RootContent.EMPTY));
+      if (!hasMarker && !isEmpty && OtherStoreDetector.holdsOtherStore(driver, clusterId)) {
+        observation = new Observation.OtherStore();
+      }
       boolean hasObjects = hasMarker && driver.hasDirectory(StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
       return new ShardOriginProbeResult(

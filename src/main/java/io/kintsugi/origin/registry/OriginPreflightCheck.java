@@ -141,6 +141,7 @@ public final class OriginPreflightCheck {
               .run(() ->
                   ShardOriginProbeResult.probe(
                       driver,
+                      clusterId,
                       bytes ->
                           new Observation.MarkerFound(OriginMarker.decode(bytes, clusterId, keys))))
               .recover(cause ->

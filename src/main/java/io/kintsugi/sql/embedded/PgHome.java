@@ -3,6 +3,7 @@ package io.kintsugi.sql.embedded;
 import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
+import io.kintsugi.sql.FormatStamp;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetAddress;
@@ -37,6 +38,7 @@ record PgHome(Path root) {
     }
     var root = data.resolve("postgres");
     OwnerOnlyFiles.createDirectory(root);
+    FormatStamp.write(root);
     OwnerOnlyFiles.deleteByPrefix(root, "command-");
     return new PgHome(root.toRealPath());
   }

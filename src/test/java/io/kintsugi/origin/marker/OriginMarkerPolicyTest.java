@@ -208,7 +208,6 @@ class OriginMarkerPolicyTest {
   }
 
   private static OriginMarker marker(String originId, String incarnation) {
-    return new OriginMarker(
-        "c".repeat(32), originId, incarnation, OriginMarker.FORMAT, Instant.EPOCH);
+    return new OriginMarker("c".repeat(32), originId, incarnation, Instant.EPOCH);
   }
 }

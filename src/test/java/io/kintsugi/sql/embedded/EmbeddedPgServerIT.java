@@ -123,7 +123,8 @@ class EmbeddedPgServerIT {
           .isEqualTo("rwx------");
       try (var entries = Files.list(home())) {
         assertThat(entries.map(entry -> entry.getFileName().toString()))
-            .containsExactlyInAnyOrder("data", "password", "port", "server.log", "shutdown-seal");
+            .containsExactlyInAnyOrder(
+                "data", "format-2", "password", "port", "server.log", "shutdown-seal");
       }
     } finally {
       root.detachAppender(appender);
