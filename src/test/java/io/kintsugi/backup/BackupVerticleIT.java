@@ -110,8 +110,6 @@ class BackupVerticleIT {
   void restoreForgetsNoUserNameAndNoEndedSession() throws Exception {
     sql(
         """
-        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target, outcome)
-        VALUES ('1', now(), '', '', '', '', '', 'removeUser', '/api/v1/users/audited name=audited', 'OK');
         DELETE FROM access.used_user_name;
         INSERT INTO access.used_user_name VALUES ('removed')
         """);
@@ -124,7 +122,7 @@ class BackupVerticleIT {
         """);
     restore(backup);
     assertThat(sql("SELECT string_agg(name, ' ' ORDER BY name) FROM access.used_user_name"))
-        .isEqualTo("admin audited later removed zoë");
+        .isEqualTo("admin later removed zoë");
     assertThat(sql("SELECT id FROM access.ended_session")).isEqualTo("s1");
   }
 

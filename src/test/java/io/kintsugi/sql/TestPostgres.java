@@ -56,7 +56,7 @@ public final class TestPostgres {
       entries
           .filter(Files::isDirectory)
           .map(directory -> directory.getFileName().toString())
-          .filter(name -> !name.equals("migration"))
+          .filter(name -> !name.equals("catalog"))
           .forEach(schema -> SchemaMigrator.migrateSchema(database, schema));
     }
     return database;
