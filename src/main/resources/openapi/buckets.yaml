@@ -93,11 +93,9 @@ components:
           required: [k, m]
           additionalProperties: false
         layout_mode:
-          type: [string, "null"]
-          enum: [auto, fixed, null]
-          description: >-
-            Whether the layout follows the pool or was chosen. Null for a bucket of an earlier
-            release, which keeps its layout.
+          type: string
+          enum: [auto, fixed]
+          description: Whether the layout follows the pool or was chosen.
         class: {type: string, enum: [critical, important, standard]}
         strategy: {type: string}
         on_shortage: {type: string, enum: [degrade, refuse]}

@@ -138,8 +138,6 @@ CREATE TABLE bucket (
   m           smallint NOT NULL,
   class       text NOT NULL CHECK (class IN ('critical', 'important', 'standard')),
   strategy    text NOT NULL,
-  on_shortage text NOT NULL CHECK (on_shortage IN ('degrade', 'refuse')),
-  region      text,
   created     timestamptz NOT NULL DEFAULT now(),
   version     bigint NOT NULL DEFAULT 1,
   -- NULL until it is first set.
@@ -147,11 +145,8 @@ CREATE TABLE bucket (
   -- NULL means no limit.
   quota_bytes   bigint CHECK (quota_bytes > 0),
   quota_objects bigint CHECK (quota_objects > 0),
-  -- How the bucket writes to remote origins. NULL stands for the default.
-  remote_writes        text,
-  remote_backlog_bytes bigint,
-  -- 'auto' if the layout follows the pool, 'fixed' if it was chosen.
-  layout_mode text
+  -- The settings that no query filters on, as an object of strings.
+  settings    jsonb NOT NULL DEFAULT '{}'
 );
 
 -- What each bucket holds; a bucket without a row is empty. Rows are written only under the lock on
@@ -889,7 +884,8 @@ BEGIN
   IF NOT FOUND OR old_body - t.volatile_columns = new_body - t.volatile_columns THEN
     RETURN NULL;
   END IF;
-  IF TG_OP = 'TRUNCATE' THEN
+  -- A rebuild discards the queue, and must be able to empty a table that cannot be read.
+  IF TG_OP = 'TRUNCATE' AND NOT EXISTS (SELECT FROM rebuild) THEN
     EXECUTE format('INSERT INTO pending_row_change (table_name, key)'
                    ' SELECT $1, row_key(to_jsonb(r), $2) FROM %s r', t.name)
       USING t.name, t.key_columns;
@@ -988,6 +984,10 @@ END $$;
 
 -- Parents come before the tables that refer to them.
 SELECT declare_journaled_table('journaled_node');
+SELECT declare_journaled_table('policy');
+SELECT declare_journaled_table('tree');
+SELECT declare_journaled_table('origin_definition');
+SELECT declare_journaled_table('origin_drain', '{moved_segments, moved_bytes}');
 SELECT declare_journaled_table('origin_secret');
 SELECT declare_journaled_table('recorded_origin');
 SELECT declare_journaled_table('tls_identity');

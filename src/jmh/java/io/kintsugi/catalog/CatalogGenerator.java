@@ -112,8 +112,8 @@ final class CatalogGenerator {
                 .formatted(CatalogFixture.ORIGIN_INCARNATION)
             + " FROM generate_series(0, %d) n".formatted(ORIGINS - 1));
     execute(
-        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage)"
-            + " VALUES ('%s', 6, 3, 'standard', 'RoundRobin', 'degrade')".formatted(BUCKET));
+        "INSERT INTO bucket (name, k, m, class, strategy)"
+            + " VALUES ('%s', 6, 3, 'standard', 'RoundRobin')".formatted(BUCKET));
     execute("VACUUM ANALYZE heal_task, heal_damage, origin, bucket");
   }
 

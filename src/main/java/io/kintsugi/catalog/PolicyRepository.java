@@ -1,8 +1,6 @@
 package io.kintsugi.catalog;
 
-import io.kintsugi.catalog.changelog.ChangeSequencer;
-import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
-import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -37,17 +35,10 @@ final class PolicyRepository {
     SqlIds.requireText("policy", request.json());
     return db.inTransaction(tx ->
         compareAndSet(tx, request)
-            .compose(rows -> {
-              if (rows.size() == 0) {
-                return findAlreadySaved(tx, request);
-              }
-              var saved = toPolicy(rows.iterator().next());
-              return ChangeSequencer.appendOne(
-                      tx,
-                      ChangeKind.POLICY_SAVED,
-                      new PolicySaved(saved.name(), saved.json(), saved.version()))
-                  .map(saved);
-            }));
+            .compose(rows ->
+                rows.size() == 0
+                    ? findAlreadySaved(tx, request)
+                    : JournaledTables.append(tx).map(toPolicy(rows.iterator().next()))));
   }
 
   private static Future<RowSet<Row>> compareAndSet(SqlConnection tx, SavePolicyRow request) {

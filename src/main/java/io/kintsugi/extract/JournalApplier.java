@@ -166,7 +166,22 @@ final class JournalApplier {
         index.advanceSession(body.sessionId(), body.lowWatermark(), body.closed());
       }
       case SEGMENT_RESTRIPED -> restripe(decode(change, ShardChanges.SegmentRestriped.class));
-      default -> {}
+      // The shards are found by scanning, and trees keep their files on their own origins.
+      case SHARDS_MOVED,
+          SHARDS_TRIMMED,
+          ORIGIN_LOST_MARK_SET,
+          ORIGIN_RECOVERED,
+          ORIGIN_SAVED,
+          ORIGIN_DROPPED,
+          TREE_OBJECT_SAVED,
+          WRITE_INTENT_RETAINED,
+          WRITE_INTENT_COMPLETED,
+          BUCKET_DOCUMENT_SET,
+          VERSION_ATTRIBUTES_SET,
+          ROW_CHANGED,
+          UNKNOWN -> {}
+      // Makes the compiler check that every kind is handled.
+      case null -> throw new AssertionError();
     }
     return kind != ChangeKind.UNKNOWN;
   }

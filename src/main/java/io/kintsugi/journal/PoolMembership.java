@@ -1,7 +1,7 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.catalog.changelog.format.OriginChanges.StoredDefinitionRow;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ClusterKey;
@@ -51,7 +51,7 @@ public record PoolMembership(
       String location,
       String domain,
       boolean draining,
-      @Nullable OriginDefined definition,
+      @Nullable StoredDefinitionRow definition,
       @Nullable String node) {
     public String describe() {
       return id + " (" + location + ")";

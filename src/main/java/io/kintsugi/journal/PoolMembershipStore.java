@@ -1,6 +1,6 @@
 package io.kintsugi.journal;
 
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
+import io.kintsugi.catalog.changelog.format.OriginChanges.StoredDefinitionRow;
 import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -108,7 +108,7 @@ public final class PoolMembershipStore {
     if (JournalPlacementPolicy.requiresTwoNodes(origins)) {
       origins.forEach(origin -> nodes.put(origin.id(), origin.attachedNode()));
     }
-    var definitions = new HashMap<String, OriginDefined>();
+    var definitions = new HashMap<String, StoredDefinitionRow>();
     for (var stored : storedDefinitions) {
       var definition = stored.definition();
       definitions.put(definition.id(), StoredOriginMapper.toStored(stored));
@@ -147,7 +147,7 @@ public final class PoolMembershipStore {
   }
 
   /// The row keeps the path at which a disk was initialized, but the definition follows its moves.
-  private static String lastLocation(OriginRow row, @Nullable OriginDefined defined) {
+  private static String lastLocation(OriginRow row, @Nullable StoredDefinitionRow defined) {
     var path = defined == null ? "" : defined.definition().settings().getOrDefault("path", "");
     return row.kind() == OriginKind.LOCAL && path.startsWith("/") ? path : row.path();
   }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -71,6 +72,9 @@ public final class CatalogFixture implements AutoCloseable {
   /// Nodes by origin id. By default there are none.
   final Map<String, String> nodes = new ConcurrentHashMap<>();
 
+  /// Makes requests for the list of origins fail.
+  volatile boolean originListTimesOut;
+
   private final AtomicLong counter = new AtomicLong(1);
   private final Queue<Connection> idleConnections = new ConcurrentLinkedQueue<>();
 
@@ -96,7 +100,13 @@ public final class CatalogFixture implements AutoCloseable {
     await(
         vertx.deployVerticle(new CatalogVerticle(), new DeploymentOptions().setConfig(fullConfig)));
     bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-    bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins())));
+    bus.handle(
+        OriginContract.LIST_ORIGINS,
+        _ ->
+            originListTimesOut
+                ? Future.failedFuture(
+                    KintsugiException.of(FailureCode.TIMEOUT, "No list of origins"))
+                : Future.succeededFuture(new Origins(origins())));
   }
 
   private List<OriginState> origins() {

@@ -323,14 +323,15 @@ class CatalogRebuildAfterGcIT {
   void snapshotWithUnknownColumnOrTableIsRejected() {
     try (var house = new CatalogFixture(FENCED_CONFIG)) {
       house.call(BEGIN_REBUILD, new BeginRebuild(true));
-      var policy = JsonObject.of("name", "scan", "json", "{}", "version", 1, "added_later", 1);
-      var column = new LoadSnapshot(List.of(new SnapshotRow("policy", policy.encode())), 1L);
+      var document = JsonObject.of("bucket", "b", "kind", "acl", "content", "", "added_later", 1);
+      var column =
+          new LoadSnapshot(List.of(new SnapshotRow("bucket_document", document.encode())), 1L);
       var table = new LoadSnapshot(List.of(new SnapshotRow("future_table", "{}")), 1L);
 
       assertThat(house.expectFailure(LOAD_SNAPSHOT, column).text())
-          .contains("policy", "added_later");
+          .contains("bucket_document", "added_later");
       assertThat(house.expectFailure(LOAD_SNAPSHOT, table).text()).contains("future_table");
-      assertThat(house.sql("SELECT count(*) FROM policy")).isZero();
+      assertThat(house.sql("SELECT count(*) FROM bucket_document")).isZero();
       assertThat(house.sql("SELECT seq FROM change_sequence")).isZero();
     }
   }

@@ -20,6 +20,7 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.IMPORT_VERSION
 import static io.kintsugi.contract.catalog.CatalogJournalContract.LOAD_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.RESTORE_TABLES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
@@ -55,6 +56,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindPacksWithGaps;
@@ -66,6 +68,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.RestoreTables;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
@@ -574,6 +577,11 @@ class CatalogRebuildIT {
       catalog.call(REPLAY_CHANGES, new ReplayChanges(changes.subList(from, to), false));
       from = to;
     }
+    restoreTables(catalog);
+  }
+
+  private static void restoreTables(CatalogFixture catalog) {
+    catalog.call(RESTORE_TABLES, new RestoreTables(CatalogJournalContract.NO_EPOCH));
   }
 
   @ParameterizedTest
@@ -605,6 +613,7 @@ class CatalogRebuildIT {
       fromSnapshot.call(BEGIN_REBUILD, new BeginRebuild(true));
       fromSnapshot.call(LOAD_SNAPSHOT, new LoadSnapshot(snapshot, null));
       fromSnapshot.call(LOAD_SNAPSHOT, new LoadSnapshot(snapshot, seq));
+      restoreTables(fromSnapshot);
       assertThat(dumpTables(fromSnapshot)).isEqualTo(rowsAtSnapshot);
       replay(fromSnapshot, changes(original, seq), new Random(seed));
       assertThat(dumpTables(fromSnapshot)).isEqualTo(rows);

@@ -160,7 +160,8 @@ class CatalogRegistryIT {
         .isNull();
     var changes =
         catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 100, 1_000_000));
-    assertThat(changes.changes()).anyMatch(change -> change.kind().equals("origin-defined"));
+    assertThat(changes.changes())
+        .anyMatch(change -> change.bodyJson().contains("origin_definition"));
     assertThat(changes.changes())
         .filteredOn(change -> change.bodyJson().contains("sealed"))
         .singleElement()

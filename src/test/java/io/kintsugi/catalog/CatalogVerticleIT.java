@@ -85,6 +85,25 @@ class CatalogVerticleIT {
   }
 
   @Test
+  void layoutIsNeitherChosenNorChangedWithoutTheListOfOrigins() {
+    var existing = catalog.createBucket("unchanged");
+    var create = new CreateBucket("uncreated", null, null, null);
+    var update = new UpdateBucket("unchanged", new ErasureLayout(6, 2), null, null, null, null);
+    catalog.originListTimesOut = true;
+    try {
+      assertThat(catalog.expectFailure(CREATE_BUCKET, create).code())
+          .isEqualTo(FailureCode.TIMEOUT);
+      assertThat(catalog.expectFailure(UPDATE_BUCKET, update).code())
+          .isEqualTo(FailureCode.TIMEOUT);
+    } finally {
+      catalog.originListTimesOut = false;
+    }
+    assertThat(catalog.call(LIST_BUCKETS, new ListBuckets()).buckets())
+        .contains(existing)
+        .noneMatch(bucket -> bucket.name().equals("uncreated"));
+  }
+
+  @Test
   void bucketIsCreatedUpdatedAndDeleted() {
     var created = catalog.call(CREATE_BUCKET, new CreateBucket("plain", null, null, "eu-1"));
     assertThat(created.layout()).isEqualTo(new ErasureLayout(6, 2));

@@ -79,16 +79,12 @@ final class SyntheticStore {
             new StoredLayout(2, 1),
             "standard",
             "RoundRobin",
-            "degrade",
-            null,
             tick(),
             1,
             versioning,
             null,
             Map.of(),
-            null,
-            null,
-            null));
+            Map.of()));
   }
 
   ObjectChanges.ObjectCommitted put(String bucket, String key, String content) throws IOException {

@@ -38,6 +38,7 @@ import io.kintsugi.contract.model.BucketUsage;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LayoutMode;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.model.Segment;
@@ -247,7 +248,7 @@ public final class FakeCatalogObjects {
         BucketQuota.NONE,
         BucketUsage.ZERO,
         remoteWrites,
-        null);
+        LayoutMode.FIXED);
   }
 
   private synchronized BucketList buckets() {

@@ -16,7 +16,6 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /// Creates pools and buckets for capacity tests. Sizes are in GB, and origins have no reserve.
 public final class TestPools {
@@ -76,7 +75,7 @@ public final class TestPools {
   }
 
   /// Returns a bucket with objects of one GB.
-  public static Bucket bucket(String name, String layout, @Nullable LayoutMode mode, long size) {
+  public static Bucket bucket(String name, String layout, LayoutMode mode, long size) {
     return new Bucket(
         name,
         layout(layout),

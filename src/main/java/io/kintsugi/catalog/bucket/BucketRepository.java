@@ -28,8 +28,6 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
-import io.kintsugi.contract.model.LayoutMode;
-import io.kintsugi.contract.model.RemoteWritePolicy;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -54,8 +52,7 @@ import org.jspecify.annotations.Nullable;
 /// Creates, reads, updates and deletes buckets.
 public final class BucketRepository {
   private static final String COLUMNS =
-      "name, k, m, class, strategy, on_shortage, created, version, versioning, region, "
-          + "remote_writes, remote_backlog_bytes, layout_mode, "
+      "name, k, m, class, strategy, created, version, versioning, settings::text, "
           + BucketUsageCounters.COLUMNS;
 
   private final Database db;
@@ -82,7 +79,7 @@ public final class BucketRepository {
         .compose(given -> create(request, given.orElse(null), bucketClass));
   }
 
-  /// Returns empty if the origins are independent local origins of a single node, or are unknown.
+  /// Returns empty if the origins are independent local origins of a single node.
   private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
     if (request.layout() != null) {
       return Future.succeededFuture(Optional.of(request.layout()));
@@ -96,11 +93,9 @@ public final class BucketRepository {
                 : Optional.empty());
   }
 
-  /// Returns no origins if the origin feature is not running.
   private Future<List<OriginState>> listOrigins() {
     return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(OriginContract.Origins::origins)
-        .otherwise(List.of());
+        .map(OriginContract.Origins::origins);
   }
 
   private Future<Bucket> create(
@@ -138,27 +133,25 @@ public final class BucketRepository {
       SqlConnection tx, CreateBucket request, ErasureLayout layout, String bucketClass) {
     return Database.run(
         tx,
-        "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, versioning,"
-            + " layout_mode)"
+        "INSERT INTO bucket (name, k, m, class, strategy, versioning, settings)"
             + " VALUES ($1, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
-            + " FROM policy WHERE name = 'pool'), $6), 'degrade', $5, $7, $8)"
+            + " FROM policy WHERE name = 'pool'), $5), $6, $7::text::jsonb)"
             + " ON CONFLICT (name) DO NOTHING RETURNING "
             + COLUMNS,
         request.name(),
         layout.k(),
         layout.m(),
         bucketClass,
-        request.region(),
         poolStrategy.get(),
         request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null,
-        (request.layout() == null ? LayoutMode.AUTO : LayoutMode.FIXED).label());
+        ChangeSequencer.toSortedJson(BucketSettings.of(request).values()));
   }
 
   public Future<Bucket> get(GetBucket request) {
     return db.query(
             "SELECT " + COLUMNS + " FROM bucket WHERE name = $1",
             requireStorableName(request.name()))
-        .map(rows -> toSingleBucket(rows, request.name()));
+        .map(rows -> toBucket(requireRow(rows, request.name())));
   }
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
@@ -175,8 +168,6 @@ public final class BucketRepository {
 
   private Future<Bucket> update(UpdateBucket request, PoolTopology topology) {
     var layout = request.layout();
-    var mode =
-        request.layoutMode() == null && layout != null ? LayoutMode.FIXED : request.layoutMode();
     var quota = request.quota();
     // A versioning change waits for running commits, so that no version is overwritten under the
     // old mode after the response.
@@ -193,20 +184,20 @@ public final class BucketRepository {
               VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
                   ? BucketDocumentRepository.requireSuspendable(tx, request.name()).map(rows)
                   : Future.succeededFuture(rows))
-          .compose(rows -> updateRemoteWrites(tx, request).map(rows))
           .compose(rows -> {
-            var bucket = toSingleBucket(rows, request.name());
+            var row = requireRow(rows, request.name());
+            var bucket = toBucket(row);
+            var settings = toSettings(row).updatedBy(request);
             requireVersion(bucket.version(), request);
             BucketValidator.requireProtectionKept(bucket, request, topology);
             return Database.run(
                 tx,
                 "UPDATE bucket SET k = coalesce($2, k), m = coalesce($3, m),"
                     + " class = coalesce($4, class), strategy = coalesce($5, strategy),"
-                    + " on_shortage = coalesce($6, on_shortage),"
+                    + " settings = $6::text::jsonb,"
                     + " versioning = coalesce($7, versioning), version = version + 1,"
                     + " quota_bytes = nullif(coalesce($8, quota_bytes), $10),"
-                    + " quota_objects = nullif(coalesce($9, quota_objects), $10),"
-                    + " layout_mode = coalesce($11, layout_mode)"
+                    + " quota_objects = nullif(coalesce($9, quota_objects), $10)"
                     + " WHERE name = $1 RETURNING "
                     + COLUMNS,
                 request.name(),
@@ -214,31 +205,16 @@ public final class BucketRepository {
                 layout == null ? null : layout.m(),
                 request.bucketClass(),
                 Objects.toString(request.strategy(), null),
-                request.onShortage(),
+                ChangeSequencer.toSortedJson(settings.values()),
                 request.versioning(),
                 quota == null ? null : quota.maxBytes(),
                 quota == null ? null : quota.maxObjects(),
-                QuotaChange.NO_LIMIT,
-                mode == null ? null : mode.label());
+                QuotaChange.NO_LIMIT);
           })
           .compose(rows ->
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);
     });
-  }
-
-  private static Future<?> updateRemoteWrites(SqlConnection tx, UpdateBucket request) {
-    var change = request.remoteWrites();
-    if (change == null) {
-      return Future.succeededFuture();
-    }
-    return Database.run(
-        tx,
-        "UPDATE bucket SET remote_writes = coalesce($2, remote_writes),"
-            + " remote_backlog_bytes = coalesce($3, remote_backlog_bytes) WHERE name = $1",
-        request.name(),
-        change.mode() == null ? null : change.mode().label(),
-        change.maxBacklogBytes());
   }
 
   private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
@@ -287,13 +263,12 @@ public final class BucketRepository {
           }
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
-              .compose(_ ->
-                  Database.run(tx, RetentionPolicyRepository.DELETE_BUCKET_POLICY, request.name()))
               .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
                 return sequencer.append(tx);
               })
+              .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
               .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
               .map(_ -> new EmptyResponse());
         });
@@ -301,29 +276,25 @@ public final class BucketRepository {
 
   static Bucket toBucket(Row row) {
     var layout = new ErasureLayout(row.getInteger("k"), row.getInteger("m"));
+    var settings = toSettings(row);
     return new Bucket(
         row.getString("name"),
         layout,
         row.getString("class"),
         LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
-        row.getString("on_shortage"),
+        settings.onShortage(),
         BucketValidator.layoutWarning(layout),
         row.getOffsetDateTime("created").toInstant(),
         row.getLong("version"),
         row.getString("versioning"),
         BucketUsageCounters.toQuota(row),
         BucketUsageCounters.toUsage(row),
-        RemoteWritePolicy.of(row.getString("remote_writes"), row.getLong("remote_backlog_bytes")),
-        toLayoutMode(row));
+        settings.remoteWrites(),
+        settings.layoutMode());
   }
 
-  /// The node creates the internal buckets, and never with a layout.
-  private static @Nullable LayoutMode toLayoutMode(Row row) {
-    var label = row.getString("layout_mode");
-    if (label == null) {
-      return row.getString("name").startsWith(".") ? LayoutMode.AUTO : null;
-    }
-    return LabeledEnum.parse(LayoutMode.class, label);
+  private static BucketSettings toSettings(Row row) {
+    return BucketSettings.parse(row.getString("settings"));
   }
 
   private static Future<Row> logChange(
@@ -338,16 +309,12 @@ public final class BucketRepository {
                 new StoredLayout(bucket.layout().k(), bucket.layout().m()),
                 bucket.bucketClass(),
                 bucket.strategy().label(),
-                bucket.onShortage(),
-                row.getString("region"),
                 bucket.created(),
                 bucket.version(),
                 bucket.versioning(),
                 quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
                 documents,
-                row.getString("remote_writes"),
-                row.getLong("remote_backlog_bytes"),
-                row.getString("layout_mode")))
+                toSettings(row).values()))
         .map(_ -> row);
   }
 
@@ -356,10 +323,6 @@ public final class BucketRepository {
       throw CatalogErrors.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
     }
     return rows.iterator().next();
-  }
-
-  private static Bucket toSingleBucket(RowSet<Row> rows, String name) {
-    return toBucket(requireRow(rows, name));
   }
 
   private static Row requireRow(RowSet<Row> rows, String name) {

@@ -9,6 +9,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.pgclient.PgException;
 import io.vertx.sqlclient.SqlConnection;
@@ -39,6 +40,9 @@ import java.util.Map;
 /// within a second. A write while the catalog is fenced cannot fork the history, but the rebuild
 /// discards it.
 ///
+/// A catalog transaction that has passed the fence ends with [#append] if its writes must keep
+/// their place among the other changes, or count as a change of a store without a shard origin.
+///
 /// ## Implementation
 ///
 /// A trigger copies each write to `pending_row_change` in the writer's transaction. When the
@@ -46,10 +50,11 @@ import java.util.Map;
 /// to `journaled_row`. Writers therefore need neither the sequence lock nor the state of the fence,
 /// and an empty or outdated database keeps its sequence number whatever is written to it.
 ///
-/// Snapshots and replay touch only `journaled_row`, so they depend neither on foreign keys nor on
-/// which schemas exist yet. The SQL function `attach_journaled_tables` copies from there into the
-/// tables, at the end of a replay and after the migration that declares a table. If the journal
-/// predates the declaration, it keeps the table's rows and queues them instead.
+/// Apart from `tree`, snapshots and replay touch only `journaled_row`, so they depend neither on
+/// foreign keys nor on which schemas exist yet. The SQL function `attach_journaled_tables` copies
+/// from there into the tables, at the end of a replay and after the migration that declares a
+/// table. If the journal predates the declaration, it keeps the table's rows and queues them
+/// instead.
 public final class JournaledTables {
   /// Without a shard origin there is no journal, and the writes stay queued until there is one.
   static final String HAS_ORIGIN = "EXISTS (SELECT FROM origin WHERE state <> 'removed')";
@@ -97,6 +102,12 @@ public final class JournaledTables {
   static Future<Void> appendPending(Database db) {
     return db.inTransaction(JournaledTables::appendBatch)
         .compose(count -> count == BATCH_SIZE ? appendPending(db) : Future.succeededFuture());
+  }
+
+  /// Does the same within a transaction, and includes its own writes. Like
+  /// [ChangeSequencer#append], it locks the sequence counter and must come last.
+  public static Future<Void> append(SqlConnection tx) {
+    return SequentialFutures.repeat(() -> appendBatch(tx).map(count -> count == BATCH_SIZE));
   }
 
   /// Takes the sequence lock first, so that concurrent calls cannot reorder the writes of a row.

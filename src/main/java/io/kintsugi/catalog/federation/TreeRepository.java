@@ -3,11 +3,9 @@ package io.kintsugi.catalog.federation;
 import io.kintsugi.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.BucketValidator;
-import io.kintsugi.catalog.changelog.ChangeSequencer;
-import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.JournaledTables;
+import io.kintsugi.catalog.changelog.format.RowChanged;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeDefinition;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -30,7 +28,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -39,6 +36,13 @@ import java.util.Objects;
 public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
   private static final int DEFAULT_REPLICAS = 2;
+
+  private static final String RESTORE_MISSING =
+      """
+      SELECT restore_journaled_row(t, r.body)
+        FROM journaled_table t JOIN journaled_row r ON r.table_name = t.name
+       WHERE t.name = 'tree' AND NOT EXISTS (SELECT FROM tree WHERE tree.name = r.key ->> 'name')
+      """;
 
   private final Database db;
 
@@ -112,12 +116,7 @@ public final class TreeRepository {
             existing == null
                 ? MultipartUploadRepository.abortStaged(tx, request.name()).map(savedRows)
                 : Future.succeededFuture(savedRows))
-        .compose(savedRows -> {
-          var tree = toTree(savedRows.iterator().next());
-          return ChangeSequencer.appendOne(
-                  tx, ChangeKind.TREE_SAVED, StoredTreeMapper.toStored(tree))
-              .map(tree);
-        });
+        .compose(savedRows -> JournaledTables.append(tx).map(toTree(savedRows.iterator().next())));
   }
 
   private static Tree toTree(Row row) {
@@ -161,43 +160,34 @@ public final class TreeRepository {
 
   /// Deletes a tree if it exists, and aborts its multipart uploads.
   public Future<EmptyResponse> drop(DropTree request) {
-    var change = new TreeDropped(request.name());
     return db.inTransaction(tx ->
-        drop(tx, change)
-            .compose(rows -> {
-              if (rows.rowCount() == 0) {
-                return Future.succeededFuture(new EmptyResponse());
-              }
-              return MultipartUploadRepository.abortStaged(tx, request.name())
-                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, change))
-                  .map(_ -> new EmptyResponse());
-            }));
+        delete(tx, request.name())
+            .compose(rows ->
+                rows.rowCount() == 0
+                    ? Future.<Void>succeededFuture()
+                    : MultipartUploadRepository.abortStaged(tx, request.name())
+                        .compose(_ -> JournaledTables.append(tx)))
+            .map(new EmptyResponse()));
   }
 
-  public static Future<RowSet<Row>> drop(SqlConnection tx, TreeDropped change) {
-    return Database.run(tx, "DELETE FROM tree WHERE name = $1", change.name())
+  private static Future<RowSet<Row>> delete(SqlConnection tx, String name) {
+    return Database.run(tx, "DELETE FROM tree WHERE name = $1", name)
         .compose(rows ->
             rows.rowCount() == 0
                 ? Future.succeededFuture(rows)
-                : BucketDocumentRepository.deleteAll(tx, change.name()).map(rows));
+                : BucketDocumentRepository.deleteAll(tx, name).map(rows));
   }
 
-  public static Future<?> replay(SqlConnection tx, TreeSaved tree) {
-    return Database.run(
-        tx,
-        "INSERT INTO tree (name, definition, created, version) VALUES ($1, $2::text::jsonb, $3, $4)"
-            + " ON CONFLICT (name) DO UPDATE SET definition = $2::text::jsonb, version = $4",
-        tree.name(),
-        JsonCodec.encodeToString(
-            new StoredTreeDefinition(
-                tree.sources(),
-                tree.conflicts(),
-                tree.writes(),
-                tree.replicationFactor(),
-                tree.maintenance(),
-                tree.partialListings())),
-        tree.created().atOffset(ZoneOffset.UTC),
-        tree.version());
+  /// Creates or deletes a tree as soon as its row is replayed, because the metadata of its files,
+  /// its write intents and its documents are replayed straight into their tables.
+  public static Future<?> replay(SqlConnection tx, RowChanged change) {
+    var deleted = change.deletedTree();
+    return deleted == null ? restoreMissing(tx) : delete(tx, deleted);
+  }
+
+  /// Creates the trees that so far exist only in `journaled_row`.
+  public static Future<?> restoreMissing(SqlConnection tx) {
+    return Database.run(tx, RESTORE_MISSING);
   }
 
   public static Future<List<String>> findNamesByOrigin(SqlConnection tx, String originId) {

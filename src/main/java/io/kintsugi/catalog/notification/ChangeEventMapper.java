@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
+import io.kintsugi.catalog.changelog.format.RowChanged;
 import io.kintsugi.catalog.changelog.format.StoredObjectInfo;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
 import io.kintsugi.contract.model.BucketEventType;
@@ -34,7 +35,7 @@ final class ChangeEventMapper {
           ChangeKind.TREE_OBJECT_SAVED,
           ChangeKind.BUCKET_CREATED,
           ChangeKind.BUCKET_DELETED,
-          ChangeKind.TREE_DROPPED);
+          ChangeKind.ROW_CHANGED);
 
   /// The other stored headers include the parameters of encryption.
   private static final Set<String> PUBLIC_HEADERS =
@@ -92,9 +93,30 @@ final class ChangeEventMapper {
       case DELETE_MARKER_ADDED -> ofVersion(BucketEventType.DELETE_MARKER);
       case VERSION_ATTRIBUTES_SET -> ofAttributes();
       case TREE_OBJECT_SAVED -> ofFile();
-      case BUCKET_CREATED -> ofBucket(BucketEventType.BUCKET_CREATED);
-      case BUCKET_DELETED, TREE_DROPPED -> ofBucket(BucketEventType.BUCKET_REMOVED);
-      default -> null;
+      case BUCKET_CREATED -> ofBucket(BucketEventType.BUCKET_CREATED, name());
+      case BUCKET_DELETED -> ofBucket(BucketEventType.BUCKET_REMOVED, name());
+      case ROW_CHANGED ->
+          ofBucket(
+              BucketEventType.BUCKET_REMOVED,
+              JsonCodec.decode(body, RowChanged.class).deletedTree());
+      case BUCKET_UPDATED,
+          UPLOAD_CREATED,
+          PART_COMMITTED,
+          UPLOAD_ABORTED,
+          WRITES_REJECTED,
+          SESSION_ADVANCED,
+          SHARDS_MOVED,
+          SHARDS_TRIMMED,
+          SEGMENT_RESTRIPED,
+          ORIGIN_LOST_MARK_SET,
+          ORIGIN_RECOVERED,
+          ORIGIN_SAVED,
+          ORIGIN_DROPPED,
+          WRITE_INTENT_RETAINED,
+          WRITE_INTENT_COMPLETED,
+          BUCKET_DOCUMENT_SET,
+          UNKNOWN ->
+          null;
     };
   }
 
@@ -131,9 +153,12 @@ final class ChangeEventMapper {
         : create(change.event(), change.tree(), change.key(), null, info);
   }
 
-  private BucketEvent ofBucket(BucketEventType type) {
-    var name = JsonCodec.decode(body, NamedChange.class).name();
-    return new BucketEvent(seq, type, time, name, "", null, null);
+  private String name() {
+    return JsonCodec.decode(body, NamedChange.class).name();
+  }
+
+  private @Nullable BucketEvent ofBucket(BucketEventType type, @Nullable String name) {
+    return name == null ? null : new BucketEvent(seq, type, time, name, "", null, null);
   }
 
   /// Returns null for a type that only a later release knows.

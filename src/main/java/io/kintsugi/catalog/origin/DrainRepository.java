@@ -3,9 +3,7 @@ package io.kintsugi.catalog.origin;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
 
-import io.kintsugi.catalog.changelog.ChangeSequencer;
-import io.kintsugi.catalog.changelog.format.ChangeKind;
-import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
+import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlRows;
@@ -26,7 +24,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.time.OffsetDateTime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -67,6 +64,17 @@ public final class DrainRepository {
   private static final String LIST =
       "SELECT origin_id, state, target_origin_id, started_at, moved_segments, moved_bytes FROM"
           + " origin_drain ORDER BY origin_id";
+
+  /// Restarting a finished drain resets its counters; resuming a paused one does not.
+  private static final String SAVE =
+      """
+      INSERT INTO origin_drain AS d (origin_id, state, target_origin_id) VALUES ($1, $2, $3)
+      ON CONFLICT (origin_id) DO UPDATE SET state = $2, target_origin_id = $3,
+        started_at = CASE WHEN d.state = 'done' THEN now() ELSE d.started_at END,
+        moved_segments = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0
+                              ELSE d.moved_segments END,
+        moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE d.moved_bytes END
+      """;
 
   private static final String TARGETS =
       "target AS MATERIALIZED (SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $9::text[])"
@@ -253,42 +261,19 @@ public final class DrainRepository {
         request.originId().equals(CatalogRegistryContract.REBALANCE)
             ? HealCause.REBALANCE
             : HealCause.DRAIN;
-    return db.inTransaction(
-            tx -> {
-              var saved =
-                  new DrainSaved(
-                      request.originId(),
-                      state == null ? null : state.label(),
-                      request.targetOriginId());
-              return apply(tx, saved, null)
-                  .compose(_ ->
-                      state == DrainState.RUNNING
-                          ? Future.succeededFuture()
-                          : Database.run(tx, LOCK_QUEUED, cause.toString())
-                              .compose(_ -> Database.run(tx, DEQUEUE, cause.toString())))
-                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.DRAIN_SAVED, saved));
-            })
+    return db.inTransaction(tx ->
+            (state == null
+                    ? Database.run(
+                        tx, "DELETE FROM origin_drain WHERE origin_id = $1", request.originId())
+                    : Database.run(
+                        tx, SAVE, request.originId(), state.label(), request.targetOriginId()))
+                .compose(_ ->
+                    state == DrainState.RUNNING
+                        ? Future.succeededFuture()
+                        : Database.run(tx, LOCK_QUEUED, cause.toString())
+                            .compose(_ -> Database.run(tx, DEQUEUE, cause.toString())))
+                .compose(_ -> JournaledTables.append(tx)))
         .compose(_ -> list(new ListDrains(false)));
-  }
-
-  /// Writes the drain's state. Restarting a finished drain resets its counters; resuming a paused
-  /// one does not.
-  public static Future<?> apply(SqlConnection tx, DrainSaved saved, @Nullable OffsetDateTime at) {
-    return saved.state() == null
-        ? Database.run(tx, "DELETE FROM origin_drain WHERE origin_id = $1", saved.originId())
-        : Database.run(
-            tx,
-            "INSERT INTO origin_drain AS d (origin_id, state, target_origin_id, started_at) VALUES"
-                + " ($1, $2, $3, coalesce($4::timestamptz, now())) ON CONFLICT (origin_id) DO"
-                + " UPDATE SET state = $2, target_origin_id = $3, started_at = CASE WHEN d.state ="
-                + " 'done' THEN excluded.started_at ELSE d.started_at END, moved_segments = CASE"
-                + " WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE d.moved_segments END,"
-                + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE"
-                + " d.moved_bytes END",
-            saved.originId(),
-            saved.state(),
-            saved.targetOriginId(),
-            at);
   }
 
   /// Enqueues the next page of moves. Segments that have an open task are skipped.

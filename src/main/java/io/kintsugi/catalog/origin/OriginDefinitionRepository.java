@@ -1,8 +1,8 @@
 package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.changelog.format.ChangeKind;
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
 import io.kintsugi.catalog.changelog.format.OriginChanges.StoredOriginDefinition;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -32,9 +32,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// Stores the origins defined at run time. Their credentials are in a separate table, which is
-/// journaled in encrypted form.
+/// Stores the origins defined at run time and their encrypted credentials.
 public final class OriginDefinitionRepository {
+  /// For a journal that ends between the removal of an origin and that of its settings.
+  public static final String DELETE_ORPHANED =
+      """
+      WITH removed AS (SELECT origin_id FROM origin WHERE state = 'removed'),
+           secret AS (DELETE FROM origin_secret WHERE origin_id IN (TABLE removed)),
+           recorded AS (DELETE FROM recorded_origin WHERE origin_id IN (TABLE removed)),
+           drain AS (DELETE FROM origin_drain WHERE origin_id IN (TABLE removed))
+      DELETE FROM origin_definition WHERE origin_id IN (TABLE removed)
+      """;
+
   private static final String COLUMNS = "definition::text, version";
 
   private static final String LIST =
@@ -84,18 +93,16 @@ public final class OriginDefinitionRepository {
 
   public Future<DefinitionList> saveAll(SaveDefinitions request) {
     return db.inTransaction(tx -> {
-      var sequencer = new ChangeSequencer();
       var saved = new ArrayList<DefinitionRow>();
       Future<?> done = Future.succeededFuture();
       for (var definition : request.definitions()) {
-        done = done.compose(_ -> saveOne(tx, sequencer, definition)).map(saved::add);
+        done = done.compose(_ -> saveOne(tx, definition)).map(saved::add);
       }
-      return done.compose(_ -> sequencer.append(tx)).map(_ -> new DefinitionList(saved));
+      return done.compose(_ -> JournaledTables.append(tx)).map(_ -> new DefinitionList(saved));
     });
   }
 
-  private static Future<DefinitionRow> saveOne(
-      SqlConnection tx, ChangeSequencer sequencer, SaveDefinition request) {
+  private static Future<DefinitionRow> saveOne(SqlConnection tx, SaveDefinition request) {
     var id = request.definition().id();
     var json = JsonCodec.encodeToString(StoredOriginMapper.toStored(request.definition()));
     SqlIds.requireStorableJson("definition", json);
@@ -114,7 +121,6 @@ public final class OriginDefinitionRepository {
             return findAlreadySaved(tx, request);
           }
           var saved = new DefinitionRow(request.definition(), null, version(rows));
-          sequencer.addChange(ChangeKind.ORIGIN_DEFINED, StoredOriginMapper.toStored(saved));
           return saveSecrets(tx, request)
               .compose(
                   _ -> Database.run(tx, "DELETE FROM recorded_origin WHERE origin_id = $1", id))
@@ -183,17 +189,6 @@ public final class OriginDefinitionRepository {
             wrapped);
   }
 
-  public static Future<?> replay(SqlConnection tx, OriginDefined row) {
-    return Database.run(
-        tx,
-        "INSERT INTO origin_definition (origin_id, definition, version)"
-            + " VALUES ($1, $2::text::jsonb, $3)"
-            + " ON CONFLICT (origin_id) DO UPDATE SET definition = $2::text::jsonb, version = $3",
-        row.definition().id(),
-        JsonCodec.encodeToString(row.definition()),
-        row.version());
-  }
-
   /// Removes an origin. Idempotent.
   public Future<OriginDropped> drop(DropOrigin request) {
     var id = request.originId();
@@ -222,6 +217,7 @@ public final class OriginDefinitionRepository {
               var removed = new OriginReference(id);
               return drop(tx, removed)
                   .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_DROPPED, removed))
+                  .compose(_ -> JournaledTables.append(tx))
                   .map(_ -> new OriginDropped(segments));
             }));
   }

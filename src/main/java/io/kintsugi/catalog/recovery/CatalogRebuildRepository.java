@@ -11,8 +11,10 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.healqueue.UploadTasks;
 import io.kintsugi.catalog.notification.EventCollector;
+import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.origin.RecordedOriginRepository;
+import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
@@ -158,7 +160,6 @@ public final class CatalogRebuildRepository {
           "segments", "segment",
           "locations", "location",
           "parts", "part",
-          "policies", "policy",
           "origins", "origin WHERE state <> 'removed'");
 
   private final Database db;
@@ -255,6 +256,8 @@ public final class CatalogRebuildRepository {
         request.epoch(),
         tx ->
             JournaledTables.restore(tx)
+                .compose(_ -> Database.run(tx, RetentionPolicyRepository.DELETE_ORPHANED))
+                .compose(_ -> Database.run(tx, OriginDefinitionRepository.DELETE_ORPHANED))
                 .compose(_ -> EventCollector.resumeAfterRebuild(tx))
                 .map(new EmptyResponse()));
   }

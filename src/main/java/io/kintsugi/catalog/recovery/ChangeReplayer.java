@@ -10,7 +10,6 @@ import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDeleted;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDocumentSet;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketSaved;
-import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
 import io.kintsugi.catalog.changelog.format.BucketChanges.StoredQuota;
 import io.kintsugi.catalog.changelog.format.ChangeKind;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
@@ -21,9 +20,7 @@ import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadAborted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCreated;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.WritesRejected;
-import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
 import io.kintsugi.catalog.changelog.format.OriginChanges.LostMarkSet;
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginSaved;
 import io.kintsugi.catalog.changelog.format.RowChanged;
@@ -32,9 +29,7 @@ import io.kintsugi.catalog.changelog.format.ShardChanges.LocationsMoved;
 import io.kintsugi.catalog.changelog.format.ShardChanges.SegmentRestriped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.IntentCompleted;
 import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -48,11 +43,9 @@ import io.kintsugi.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.catalog.object.CommitTransaction;
 import io.kintsugi.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
-import io.kintsugi.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
@@ -121,12 +114,13 @@ public final class ChangeReplayer {
 
   /// Returns a batch that contains the change, or null if its kind is replayed one at a time.
   private @Nullable VersionChangeBatch startBatch(Change change) {
-    VersionChangeBatch batch =
-        switch (ChangeKind.of(change.kind())) {
-          case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx);
-          case OBJECT_DELETED -> new VersionDeletionReplayer(tx);
-          default -> null;
-        };
+    var kind = ChangeKind.of(change.kind());
+    VersionChangeBatch batch = null;
+    if (kind == ChangeKind.OBJECT_COMMITTED) {
+      batch = new ObjectCommitReplayer(tx);
+    } else if (kind == ChangeKind.OBJECT_DELETED) {
+      batch = new VersionDeletionReplayer(tx);
+    }
     return batch != null && batch.tryAdd(change) ? batch : null;
   }
 
@@ -181,28 +175,21 @@ public final class ChangeReplayer {
       case ORIGIN_RECOVERED ->
           OriginOutageRepository.deleteOutage(tx, decode(change, OriginReference.class));
       case ORIGIN_SAVED -> saveOrigin(change, decode(change, OriginSaved.class));
-      case ORIGIN_DEFINED ->
-          OriginDefinitionRepository.replay(tx, decode(change, OriginDefined.class));
       case ORIGIN_DROPPED ->
           OriginDefinitionRepository.drop(tx, decode(change, OriginReference.class));
-      case DRAIN_SAVED ->
-          DrainRepository.apply(tx, decode(change, DrainSaved.class), timeOf(change));
-      case TREE_SAVED -> TreeRepository.replay(tx, decode(change, TreeSaved.class));
-      case TREE_DROPPED -> TreeRepository.drop(tx, decode(change, TreeDropped.class));
       case TREE_OBJECT_SAVED ->
           TreeObjectRepository.replay(tx, decode(change, TreeObjectSaved.class));
       case WRITE_INTENT_RETAINED ->
           WriteIntentRepository.replay(tx, decode(change, IntentRetained.class));
       case WRITE_INTENT_COMPLETED ->
           WriteIntentRepository.replayCompletion(tx, decode(change, IntentCompleted.class));
-      case POLICY_SAVED -> savePolicy(decode(change, PolicySaved.class));
       case BUCKET_DOCUMENT_SET ->
           BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
       case OBJECT_COMMITTED, OBJECT_DELETED ->
           throw new IllegalStateException("Replayed in batches");
-      case ROW_CHANGED -> JournaledTables.apply(tx, List.of(decode(change, RowChanged.class)));
+      case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));
       case UNKNOWN ->
           Future.failedFuture(
               CatalogErrors.conflict(
@@ -225,48 +212,40 @@ public final class ChangeReplayer {
 
   private Future<?> createBucket(BucketSaved bucket) {
     return run(
-            "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
-                + " versioning, layout_mode)"
-                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+            "INSERT INTO bucket (name, k, m, class, strategy, created, version, versioning, settings)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::text::jsonb)",
             bucket.name(),
             bucket.layout().k(),
             bucket.layout().m(),
             bucket.bucketClass(),
             bucket.strategy(),
-            bucket.onShortage(),
-            bucket.region(),
             bucket.created().atOffset(ZoneOffset.UTC),
             bucket.version(),
             bucket.versioning(),
-            bucket.layoutMode())
+            ChangeSequencer.toSortedJson(bucket.settings()))
         .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
   }
 
   private Future<?> deleteBucket(String name) {
     return run("DELETE FROM bucket WHERE name = $1", name)
-        .compose(_ -> run(RetentionPolicyRepository.DELETE_BUCKET_POLICY, name))
         .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
   }
 
   private Future<?> updateBucket(BucketSaved bucket) {
     var quota = Objects.requireNonNullElse(bucket.quota(), new StoredQuota(null, null));
     return run(
-        "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
-            + " version = $7, versioning = $8, quota_bytes = $9, quota_objects = $10,"
-            + " remote_writes = $11, remote_backlog_bytes = $12, layout_mode = $13 WHERE name = $1",
+        "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, version = $6, versioning = $7,"
+            + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb WHERE name = $1",
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),
         bucket.bucketClass(),
         bucket.strategy(),
-        bucket.onShortage(),
         bucket.version(),
         bucket.versioning(),
         quota.maxBytes(),
         quota.maxObjects(),
-        bucket.remoteWrites(),
-        bucket.remoteBacklogBytes(),
-        bucket.layoutMode());
+        ChangeSequencer.toSortedJson(bucket.settings()));
   }
 
   private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {
@@ -338,12 +317,10 @@ public final class ChangeReplayer {
                 origin.created().atOffset(ZoneOffset.UTC)));
   }
 
-  private Future<?> savePolicy(PolicySaved policy) {
-    return run(
-        "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3)"
-            + " ON CONFLICT (name) DO UPDATE SET json = $2, version = $3",
-        policy.name(),
-        policy.json(),
-        policy.version());
+  private Future<?> changeRow(RowChanged change) {
+    var applied = JournaledTables.apply(tx, List.of(change));
+    return change.table().equals(RowChanged.TREE_TABLE)
+        ? applied.compose(_ -> TreeRepository.replay(tx, change))
+        : applied;
   }
 }

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.recovery;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
@@ -21,13 +22,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Creates consistent snapshots of the journaled tables, and loads them during a rebuild.
 public final class SnapshotRepository {
-  /// Tables whose contents can be rediscovered (scans, damage, coverage) are not included.
+  /// Tables whose contents can be rediscovered (scans, damage, coverage) are not included. The
+  /// journaled rows include the trees, and so precede the tables that refer to those.
   static final List<String> TABLES =
       List.of(
           "bucket",
           "bucket_document",
           "origin",
-          "policy",
           "version",
           "object",
           "segment",
@@ -39,13 +40,10 @@ public final class SnapshotRepository {
           "refused_write",
           "garbage_shard",
           "origin_safe_mode",
-          "origin_definition",
-          "origin_drain",
-          "tree",
+          CatalogJournalContract.JOURNALED_ROW_TABLE,
           "tree_write_intent",
           "tree_object",
-          "gc_stats",
-          CatalogJournalContract.JOURNALED_ROW_TABLE);
+          "gc_stats");
 
   private static final int MAX_PAGE_SIZE = 10_000;
 
@@ -128,6 +126,9 @@ public final class SnapshotRepository {
           Future<?> chain = Future.succeededFuture();
           for (var table : byTable.entrySet()) {
             chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
+            if (table.getKey().equals(CatalogJournalContract.JOURNALED_ROW_TABLE)) {
+              chain = chain.compose(_ -> TreeRepository.restoreMissing(tx));
+            }
           }
           return (seq == null ? chain : chain.compose(_ -> finishLoad(tx, seq)))
               .map(_ -> new EmptyResponse());

@@ -2,9 +2,7 @@ package io.kintsugi.catalog.retention;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.catalog.changelog.ChangeSequencer;
-import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
-import io.kintsugi.catalog.changelog.format.ChangeKind;
+import io.kintsugi.catalog.changelog.JournaledTables;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -30,9 +28,10 @@ import org.jspecify.annotations.Nullable;
 /// A change takes an exclusive lock that each page of a sweep holds in shared mode. Once a change
 /// has been acknowledged, nothing is deleted under the previous rules.
 public final class RetentionPolicyRepository {
-  /// Deletes the policy of bucket `$1`, so that a later bucket of that name does not inherit it.
-  public static final String DELETE_BUCKET_POLICY =
-      "DELETE FROM policy WHERE name = 'retention/' || $1";
+  /// For a journal that ends between the deletion of a bucket and that of its policy.
+  public static final String DELETE_ORPHANED =
+      "DELETE FROM policy p WHERE starts_with(p.name, 'retention/')"
+          + " AND NOT EXISTS (SELECT FROM bucket b WHERE 'retention/' || b.name = p.name)";
 
   /// Shares a namespace with bucket names, which cannot contain a slash.
   static final String LOCK = "retention/";
@@ -66,14 +65,20 @@ public final class RetentionPolicyRepository {
       return lockBucketAndLoad(tx, change.bucket())
           .compose(current -> {
             var next = apply(current, change);
-            var row =
-                new PolicySaved(
-                    rowName(change.bucket()), StoredPolicyCodec.encode(next), next.version());
-            return Database.run(tx, SAVE, row.name(), row.json(), row.version())
-                .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.POLICY_SAVED, row))
+            var json = StoredPolicyCodec.encode(next);
+            return Database.run(tx, SAVE, rowName(change.bucket()), json, next.version())
+                .compose(_ -> JournaledTables.append(tx))
                 .map(_ -> next);
           });
     });
+  }
+
+  /// Deletes the policy of a deleted bucket, so that a later bucket of that name does not inherit
+  /// it.
+  public static Future<Void> delete(SqlConnection tx, String bucket) {
+    return Database.run(tx, "DELETE FROM policy WHERE name = $1", rowName(bucket))
+        .compose(
+            rows -> rows.rowCount() == 0 ? Future.succeededFuture() : JournaledTables.append(tx));
   }
 
   public Future<RetentionBuckets> listBuckets() {

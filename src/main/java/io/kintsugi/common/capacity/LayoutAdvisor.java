@@ -98,13 +98,10 @@ public final class LayoutAdvisor {
                   .formatted(command);
           case FIXED ->
               " Its layout is fixed; to let it follow the pool, run '%sauto'.".formatted(command);
-          case null ->
-              " Run '%sauto' to let it follow the pool, or '%s%s' to keep its layout."
-                  .formatted(command, command, current);
         };
   }
 
-  /// Returns whether the bucket could be safer although nobody is known to have chosen its layout.
+  /// Returns whether the bucket could be safer and nobody has chosen its layout.
   public boolean needsAttention(Bucket bucket) {
     return bucket.layoutMode() != LayoutMode.FIXED && findSafer(bucket) != null;
   }

@@ -1,7 +1,7 @@
 package io.kintsugi.common.stored;
 
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginSaved;
+import io.kintsugi.catalog.changelog.format.OriginChanges.StoredDefinitionRow;
 import io.kintsugi.catalog.changelog.format.OriginChanges.StoredOriginDefinition;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
@@ -28,11 +28,11 @@ public final class StoredOriginMapper {
         row.created());
   }
 
-  public static OriginDefined toStored(DefinitionRow row) {
-    return new OriginDefined(toStored(row.definition()), row.wrappedSecrets(), row.version());
+  public static StoredDefinitionRow toStored(DefinitionRow row) {
+    return new StoredDefinitionRow(toStored(row.definition()), row.wrappedSecrets(), row.version());
   }
 
-  public static DefinitionRow fromStored(OriginDefined row) {
+  public static DefinitionRow fromStored(StoredDefinitionRow row) {
     return new DefinitionRow(fromStored(row.definition()), row.wrappedSecrets(), row.version());
   }
 

@@ -6,9 +6,7 @@ import io.kintsugi.catalog.changelog.format.TreeChanges.StoredMaintenance;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplica;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredSource;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeObject;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.catalog.CatalogTreeObjectContract.TreeObject;
@@ -48,19 +46,6 @@ public final class StoredTreeMapper {
             LabeledEnum.parse(MirrorMode.class, policy.mirror()),
             policy.verifyEveryMillis(),
             policy.bytesPerSecond());
-  }
-
-  public static TreeSaved toStored(Tree tree) {
-    return new TreeSaved(
-        tree.name(),
-        tree.sources().stream().map(StoredTreeMapper::toStored).toList(),
-        tree.conflicts().label(),
-        tree.created(),
-        tree.version(),
-        tree.writes(),
-        tree.replicationFactor(),
-        toStored(tree.maintenance()),
-        tree.partialListings());
   }
 
   public static StoredTreeObject toStored(TreeObject object) {

@@ -80,7 +80,6 @@ public final class CatalogContract {
   /// @param version incremented by each update of the settings; used as the REST ETag
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
   /// @param remoteWrites null for the default
-  /// @param layoutMode null for a bucket of an earlier release, whose layout may have been chosen
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -94,7 +93,7 @@ public final class CatalogContract {
       BucketQuota quota,
       BucketUsage usage,
       @Nullable RemoteWritePolicy remoteWrites,
-      @Nullable LayoutMode layoutMode) {
+      LayoutMode layoutMode) {
     public RemoteWritePolicy remoteWritePolicy() {
       return remoteWrites == null ? RemoteWritePolicy.DEFAULT : remoteWrites;
     }
@@ -121,7 +120,7 @@ public final class CatalogContract {
           BucketQuota.NONE,
           BucketUsage.ZERO,
           null,
-          null);
+          LayoutMode.FIXED);
     }
   }
 

@@ -25,6 +25,7 @@ public final class CatalogJournalContract {
   /// The journaled tables that a rebuild reports, with the names of their counts.
   public static final Map<String, String> COUNTED_ROWS =
       Map.of(
+          "policy", "policies",
           "access.app_user", "users",
           "access.credential", "credentials",
           "alert.rule", "alert_rules",

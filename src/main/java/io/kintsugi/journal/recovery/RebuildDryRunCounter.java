@@ -20,7 +20,6 @@ final class RebuildDryRunCounter {
   private final Set<Long> objects = new HashSet<>();
   private final Set<String> uploads = new HashSet<>();
   private final Set<String> origins = new HashSet<>();
-  private final Set<String> policies = new HashSet<>();
 
   /// The keys of the rows of journaled tables, by the name of their count.
   private final Map<String, Set<JsonObject>> rowKeys = new HashMap<>();
@@ -50,7 +49,6 @@ final class RebuildDryRunCounter {
         }
       }
       case "origin" -> origins.add(json.getString("origin_id"));
-      case "policy" -> policies.add(json.getString("name"));
       case CatalogJournalContract.JOURNALED_ROW_TABLE ->
           countRow(json.getString("table_name"), json.getJsonObject("key"), true);
       default -> {}
@@ -81,8 +79,24 @@ final class RebuildDryRunCounter {
               json.getString("table"),
               new JsonObject(json.getString("keyJson")),
               json.getString("rowJson") != null);
-      case POLICY_SAVED -> policies.add(json.getString("name"));
-      default -> {}
+      case BUCKET_UPDATED,
+          PART_COMMITTED,
+          WRITES_REJECTED,
+          SESSION_ADVANCED,
+          SHARDS_MOVED,
+          SHARDS_TRIMMED,
+          SEGMENT_RESTRIPED,
+          ORIGIN_LOST_MARK_SET,
+          ORIGIN_RECOVERED,
+          ORIGIN_DROPPED,
+          TREE_OBJECT_SAVED,
+          WRITE_INTENT_RETAINED,
+          WRITE_INTENT_COMPLETED,
+          BUCKET_DOCUMENT_SET,
+          VERSION_ATTRIBUTES_SET,
+          UNKNOWN -> {}
+      // Makes the compiler check that every kind is handled.
+      case null -> throw new AssertionError();
     }
   }
 
@@ -115,8 +129,7 @@ final class RebuildDryRunCounter {
                 "buckets", (long) buckets.size(),
                 "objects", (long) objects.size(),
                 "open_uploads", (long) uploads.size(),
-                "origins", (long) origins.size(),
-                "policies", (long) policies.size()));
+                "origins", (long) origins.size()));
     rowKeys.forEach((name, keys) -> counts.put(name, (long) keys.size()));
     return counts;
   }

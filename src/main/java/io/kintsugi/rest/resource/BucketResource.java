@@ -346,7 +346,7 @@ public final class BucketResource {
     return new JsonObject()
         .put("name", bucket.name())
         .put("layout", toJson(bucket.layout()))
-        .put("layout_mode", bucket.layoutMode() == null ? null : bucket.layoutMode().label())
+        .put("layout_mode", bucket.layoutMode().label())
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy().label())
         .put("on_shortage", bucket.onShortage())

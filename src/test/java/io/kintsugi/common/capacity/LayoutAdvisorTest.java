@@ -95,14 +95,14 @@ class LayoutAdvisorTest {
   }
 
   @Test
-  void chosenAndUnknownLayoutsAreWarnedAbout() {
+  void chosenAndAutomaticLayoutsAreWarnedAbout() {
     var fixed = bucket("fixed", "1+0", LayoutMode.FIXED, 1);
-    var old = bucket("old", "1+0", null, 1);
-    var advisor = advisor(TestPools.ofSizes(100, 100, 100), fixed, old);
+    var automatic = bucket("automatic", "1+0", LayoutMode.AUTO, 1);
+    var advisor = advisor(TestPools.ofSizes(100, 100, 100), fixed, automatic);
     assertThat(advisor.warn(fixed)).contains("buckets set fixed --layout auto");
     assertThat(advisor.needsAttention(fixed)).isFalse();
-    assertThat(advisor.warn(old)).contains("--layout auto", "--layout 1+0");
-    assertThat(advisor.needsAttention(old)).isTrue();
-    assertThat(advisor.warn(bucket("safe", "1+1", null, 1))).isNull();
+    assertThat(advisor.warn(automatic)).contains("once the pool has settled", "--layout auto");
+    assertThat(advisor.needsAttention(automatic)).isTrue();
+    assertThat(advisor.warn(bucket("safe", "1+1", LayoutMode.AUTO, 1))).isNull();
   }
 }

@@ -29,7 +29,6 @@ class LayoutFollowerTest {
       List.of(
           bucket("bare", "1+0", LayoutMode.AUTO, 1),
           bucket("chosen", "1+0", LayoutMode.FIXED, 1),
-          bucket("earlier", "1+0", null, 1),
           bucket("mirrored", "1+1", LayoutMode.AUTO, 1));
 
   private final Vertx vertx = Vertx.vertx();

@@ -56,7 +56,7 @@ class BucketResourceTest extends RestFixture {
             bucket.quota(),
             bucket.usage(),
             null,
-            null));
+            bucket.layoutMode()));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());

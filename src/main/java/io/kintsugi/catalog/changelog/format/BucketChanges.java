@@ -7,31 +7,26 @@ import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The bodies of changes to buckets and policies.
+/// The bodies of changes to buckets.
 
 public final class BucketChanges {
   /// A created or updated bucket.
   ///
   /// @param quota null if there is none, as in every created bucket
   /// @param documents the initial documents of a created bucket, by kind
-  /// @param remoteWrites like `remoteBacklogBytes`, null for the default
-  /// @param layoutMode `auto`, `fixed`, or null if unknown
+  /// @param settings the column `bucket.settings`
   public record BucketSaved(
       String name,
       StoredLayout layout,
       String bucketClass,
       String strategy,
-      String onShortage,
-      @Nullable String region,
       Instant created,
       long version,
       @Nullable String versioning,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredQuota quota,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
           Map<String, String> documents,
-      @Nullable String remoteWrites,
-      @Nullable Long remoteBacklogBytes,
-      @Nullable String layoutMode) {}
+      Map<String, String> settings) {}
 
   public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
 
@@ -39,9 +34,6 @@ public final class BucketChanges {
 
   /// A document of a bucket or tree; a null `content` removes it.
   public record BucketDocumentSet(String bucket, String kind, @Nullable String content) {}
-
-  /// A policy, whose `json` is one of the [PolicyDocuments].
-  public record PolicySaved(String name, String json, long version) {}
 
   private BucketChanges() {}
 }

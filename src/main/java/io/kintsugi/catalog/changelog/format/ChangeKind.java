@@ -3,7 +3,6 @@ package io.kintsugi.catalog.changelog.format;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDeleted;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketDocumentSet;
 import io.kintsugi.catalog.changelog.format.BucketChanges.BucketSaved;
-import io.kintsugi.catalog.changelog.format.BucketChanges.PolicySaved;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.AttributesSet;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
@@ -14,9 +13,7 @@ import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCompleted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.UploadCreated;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.VersionDeleted;
 import io.kintsugi.catalog.changelog.format.ObjectChanges.WritesRejected;
-import io.kintsugi.catalog.changelog.format.OriginChanges.DrainSaved;
 import io.kintsugi.catalog.changelog.format.OriginChanges.LostMarkSet;
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginReference;
 import io.kintsugi.catalog.changelog.format.OriginChanges.OriginSaved;
 import io.kintsugi.catalog.changelog.format.ShardChanges.CopiesTrimmed;
@@ -24,9 +21,7 @@ import io.kintsugi.catalog.changelog.format.ShardChanges.LocationsMoved;
 import io.kintsugi.catalog.changelog.format.ShardChanges.SegmentRestriped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.IntentCompleted;
 import io.kintsugi.catalog.changelog.format.TreeChanges.IntentRetained;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeDropped;
 import io.kintsugi.catalog.changelog.format.TreeChanges.TreeObjectSaved;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import java.util.Locale;
 
 /// The kinds of entries in the catalog's change log. Their names are part of the journal format.
@@ -50,15 +45,10 @@ public enum ChangeKind {
   ORIGIN_LOST_MARK_SET(LostMarkSet.class),
   ORIGIN_RECOVERED(OriginReference.class),
   ORIGIN_SAVED(OriginSaved.class),
-  ORIGIN_DEFINED(OriginDefined.class),
   ORIGIN_DROPPED(OriginReference.class),
-  DRAIN_SAVED(DrainSaved.class),
-  TREE_SAVED(TreeSaved.class),
-  TREE_DROPPED(TreeDropped.class),
   TREE_OBJECT_SAVED(TreeObjectSaved.class),
   WRITE_INTENT_RETAINED(IntentRetained.class),
   WRITE_INTENT_COMPLETED(IntentCompleted.class),
-  POLICY_SAVED(PolicySaved.class),
   BUCKET_DOCUMENT_SET(BucketDocumentSet.class),
   VERSION_ATTRIBUTES_SET(AttributesSet.class),
   ROW_CHANGED(RowChanged.class),

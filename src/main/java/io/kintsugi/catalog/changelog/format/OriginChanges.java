@@ -16,10 +16,10 @@ public final class OriginChanges {
       String incarnation,
       Instant created) {}
 
-  /// A version of an origin's definition. Membership files contain it too.
+  /// A version of an origin's definition, as membership files contain it.
   ///
   /// @param wrappedSecrets its credentials encrypted with the cluster key, or null
-  public record OriginDefined(
+  public record StoredDefinitionRow(
       StoredOriginDefinition definition, @Nullable String wrappedSecrets, long version) {}
 
   /// The configuration of an origin, which is also the column `origin_definition.definition`.
@@ -47,10 +47,6 @@ public final class OriginChanges {
   public record OriginReference(String originId) {}
 
   public record LostMarkSet(String originId, boolean lost, Instant at) {}
-
-  /// The state of a drain; a null `state` deletes it.
-  public record DrainSaved(
-      String originId, @Nullable String state, @Nullable String targetOriginId) {}
 
   private OriginChanges() {}
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.changelog.format;
 
+import io.kintsugi.core.JsonCodec;
 import org.jspecify.annotations.Nullable;
 
 /// A row of a journaled table was inserted, updated or deleted. Encrypted on the origins.
@@ -8,6 +9,18 @@ import org.jspecify.annotations.Nullable;
 /// @param keyJson an object with the columns of the primary key
 /// @param rowJson an object with all columns, or null if the row was deleted
 public record RowChanged(String table, String keyJson, @Nullable String rowJson) {
+  /// The only journaled table that other changes depend on.
+  public static final String TREE_TABLE = "tree";
+
+  record TreeKey(String name) {}
+
+  /// Returns the name of the tree that this change deletes, or null.
+  public @Nullable String deletedTree() {
+    return table.equals(TREE_TABLE) && rowJson == null
+        ? JsonCodec.decode(keyJson, TreeKey.class).name()
+        : null;
+  }
+
   @Override
   public String toString() {
     return "RowChanged[" + table + "]";

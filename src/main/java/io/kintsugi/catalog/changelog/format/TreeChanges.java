@@ -5,20 +5,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The bodies of changes to trees, and the JSON columns of their tables.
+/// The bodies of changes to the files of trees, and the JSON columns of their tables.
 
 public final class TreeChanges {
-  public record TreeSaved(
-      String name,
-      List<StoredSource> sources,
-      String conflicts,
-      Instant created,
-      long version,
-      boolean writes,
-      int replicationFactor,
-      @Nullable StoredMaintenance maintenance,
-      boolean partialListings) {}
-
   /// The column `tree.definition`.
   ///
   /// @param replicationFactor null for the default
@@ -34,8 +23,6 @@ public final class TreeChanges {
   public record StoredSource(String originId, String path, int priority) {}
 
   public record StoredMaintenance(String mirror, long verifyEveryMillis, long bytesPerSecond) {}
-
-  public record TreeDropped(String name) {}
 
   /// The metadata of a file; a null `object` removes it.
   ///

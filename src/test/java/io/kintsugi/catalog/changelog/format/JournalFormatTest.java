@@ -4,10 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.changelog.format.ObjectChanges.ObjectCommitted;
-import io.kintsugi.catalog.changelog.format.OriginChanges.OriginDefined;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredReplicas;
 import io.kintsugi.catalog.changelog.format.TreeChanges.StoredTreeDefinition;
-import io.kintsugi.catalog.changelog.format.TreeChanges.TreeSaved;
 import io.kintsugi.common.stored.StoredObjectMapper;
 import io.kintsugi.common.stored.StoredOriginMapper;
 import io.kintsugi.common.stored.StoredPolicyCodec;
@@ -122,10 +120,12 @@ class JournalFormatTest {
         .isEqualTo(object.info());
     assertThat(StoredObjectMapper.toStored(StoredObjectMapper.fromStored(object.segments())))
         .isEqualTo(object.segments());
-    var origin = decode("changes/origin-defined", OriginDefined.class);
+    var origin =
+        Objects.requireNonNull(
+            decode("records/membership", PoolMembership.class).members().getFirst().definition());
     assertThat(StoredOriginMapper.toStored(StoredOriginMapper.fromStored(origin)))
         .isEqualTo(origin);
-    var tree = decode("changes/tree-saved", TreeSaved.class);
+    var tree = decode("records/tree-definition", StoredTreeDefinition.class);
     assertThat(StoredTreeMapper.toStored(StoredTreeMapper.fromStored(tree.maintenance())))
         .isEqualTo(tree.maintenance());
     var intent = decode("records/pending-replicas", StoredReplicas.class);
