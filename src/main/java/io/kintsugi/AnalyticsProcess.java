@@ -6,17 +6,19 @@ import io.kintsugi.analytics.AnalyticsControlVerticle;
 import io.kintsugi.analytics.AnalyticsWorkerVerticle;
 import io.kintsugi.cluster.NodeMembership;
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.config.AnalyticsOptions;
 import io.kintsugi.config.ClusterCertificates;
+import io.kintsugi.config.S3ProtocolConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.retention.RetentionPolicy;
-import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
@@ -24,14 +26,13 @@ import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.rest.RestVerticle;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.auth.ApiSettings;
 import io.kintsugi.web.auth.RateLimitClass;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -40,14 +41,14 @@ import org.slf4j.LoggerFactory;
 
 /// Runs the analytics control or a worker as a process of its own. The processes form a cluster
 /// like storage nodes do, but without a database: the only credential is the administrator token.
-final class AnalyticsProcess {
+public final class AnalyticsProcess {
   private static final Logger LOG = LoggerFactory.getLogger(AnalyticsProcess.class);
   private static final long STOP_TIMEOUT_SECONDS = 15;
 
   private AnalyticsProcess() {}
 
   /// Starts the process's verticles and returns the URL of its API. They stop with the JVM.
-  static String start(AnalyticsOptions.Resolved config) {
+  public static String start(AnalyticsOptions.Resolved config) {
     LoggingConfigurator.apply(config.node(), "text", Map.of());
     var lock = DataDirectoryLock.acquire(config.dataDir());
     if (!config.ownCertificates()) {
@@ -62,43 +63,25 @@ final class AnalyticsProcess {
               HttpServerRegistry.TlsEngine.preferred(),
               TlsCertificate.load(config.tls()).toKeyCertOptions());
     }
-    serveAccess(vertx, config);
-    deploy(
-        vertx,
-        new AnalyticsControlVerticle(),
-        config,
-        JsonObject.of(
-            "choosesFounder",
-            !config.worker(),
-            "founderFile",
-            config.dataDir().resolve("founder").toString()));
+    var process = new ProcessIdentity(config.node(), null);
+    serveAccess(vertx, process, config);
+    var control =
+        new AnalyticsControlVerticle.Settings(
+            !config.worker(), config.dataDir().resolve("founder"));
+    deploy(vertx, process, new AnalyticsControlVerticle(), control);
     if (config.worker()) {
       var worker =
-          JsonObject.of(
-              "directory",
-              config.dataDir().toString(),
-              "snapshotEntries",
-              config.snapshotEntries());
-      // Without a catalog there is no retention policy to read.
-      worker.put("hourRetentionMillis", RetentionPolicy.DEFAULT.metricsMillis());
-      if (config.databaseFile() != null) {
-        worker.put("databaseFile", config.databaseFile().toString());
-      }
-      deploy(vertx, new AnalyticsWorkerVerticle(), config, worker);
+          new AnalyticsWorkerVerticle.Settings(
+              config.dataDir(),
+              config.databaseFile(),
+              config.snapshotEntries(),
+              // Without a catalog there is no retention policy to read.
+              RetentionPolicy.DEFAULT.metricsMillis(),
+              /* startDelayMillis= */ 0,
+              AnalyticsWorkerVerticle.Tuning.DEFAULT);
+      deploy(vertx, process, new AnalyticsWorkerVerticle(), worker);
     }
-    // The limit depends on the role of the process instead of the operation.
-    int perMinute =
-        (config.worker() ? RateLimitClass.WORKER : RateLimitClass.CONTROL).defaultPerMinute();
-    deploy(
-        vertx,
-        new RestVerticle(),
-        config,
-        new JsonObject()
-            .put("analyticsOnly", true)
-            .put("hosts", JsonArray.of(config.listenHost()))
-            .put("trustedProxies", new JsonArray(config.trustedProxies()))
-            .put("port", config.port())
-            .put("rateLimits", JsonObject.of("control", perMinute, "worker", perMinute)));
+    deploy(vertx, process, new RestVerticle(), restSettings(config));
     ClusterRouter.of(vertx).markReady().await();
     return (config.tls() == null ? "http://" : "https://")
         + config.listenHost()
@@ -106,8 +89,27 @@ final class AnalyticsProcess {
         + config.port();
   }
 
-  private static void serveAccess(Vertx vertx, AnalyticsOptions.Resolved config) {
-    var env = VertxEnvironment.of(vertx, JsonObject.of("node", config.node()));
+  private static RestVerticle.Settings restSettings(AnalyticsOptions.Resolved config) {
+    // The limit depends on the role of the process instead of the operation.
+    int perMinute =
+        (config.worker() ? RateLimitClass.WORKER : RateLimitClass.CONTROL).defaultPerMinute();
+    var listener =
+        ListenerShare.REST.settings(
+            List.of(config.listenHost()), config.port(), config.trustedProxies());
+    var limits = Map.of(RateLimitClass.CONTROL, perMinute, RateLimitClass.WORKER, perMinute);
+    var api = new ApiSettings(listener, /* trustsLoopback= */ false, limits);
+    return new RestVerticle.Settings(
+        api,
+        /* analyticsOnly= */ true,
+        S3ProtocolConfig.DEFAULT,
+        Map.of(),
+        List.of(),
+        RestVerticle.Tuning.DEFAULT);
+  }
+
+  private static void serveAccess(
+      Vertx vertx, ProcessIdentity process, AnalyticsOptions.Resolved config) {
+    var env = VertxEnvironment.of(vertx, process);
     var bus = env.bus();
     var digest = Digests.sha256Hex(config.adminToken().reveal());
     bus.handle(
@@ -140,14 +142,13 @@ final class AnalyticsProcess {
     bus.registered().await();
   }
 
-  private static void deploy(
-      Vertx vertx, VerticleBase verticle, AnalyticsOptions.Resolved config, JsonObject json) {
-    json.put("node", config.node()).put("version", BuildVersion.TEXT);
+  private static <S extends Record> void deploy(
+      Vertx vertx, ProcessIdentity process, FeatureVerticle<S> verticle, S settings) {
     try {
-      vertx.deployVerticle(verticle, new DeploymentOptions().setConfig(json)).await();
+      vertx.deployVerticle(verticle.configure(process, settings)).await();
     } catch (Exception e) {
       // `await` also throws checked exceptions.
-      throw new StartupException("Cannot start " + config.node() + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot start " + process.node() + ": " + e.getMessage(), e);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kintsugi;
 
 import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -12,17 +13,24 @@ import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.format.ClusterKey;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/// Keeps a single node that has no key yet from storing one that its origins were not written with.
-/// Such a key would stand in the way of a recovery. All methods block.
+/// Installs or generates the cluster key. Keeps a single node that has no key yet from storing one
+/// that its origins were not written with, which would stand in the way of a recovery. All methods
+/// block.
 final class ClusterKeyCheck {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterKeyCheck.class);
+
   private final NodeConfig config;
   private final boolean keyIsNew;
 
@@ -44,6 +52,52 @@ final class ClusterKeyCheck {
             .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
             .anyMatch(path -> StartupPrerequisites.hasMarker(path, cancelled))) {
       throw ClusterKeyException.missing(config.clusterKeyFile());
+    }
+  }
+
+  /// Checks a cluster key from the environment against the data directory's key. A key given by
+  /// value is stored there, because the verticles read it from a file.
+  void installSupplied() {
+    var supplied = config.secrets().clusterKey();
+    if (supplied == null) {
+      return;
+    }
+    var stored = config.dataDir().resolve("cluster.key");
+    if (Files.exists(stored, LinkOption.NOFOLLOW_LINKS)) {
+      if (!SecretFile.read(stored).strip().equalsIgnoreCase(supplied.revealHex())) {
+        throw new StartupException(
+            "KINTSUGI_CLUSTER_KEY differs from "
+                + stored
+                + ". Keep only the key that the origins were written with.");
+      }
+    } else if (config.secrets().clusterKeyFile() == null) {
+      SecretFile.write(stored, supplied.revealHex() + "\n");
+    }
+  }
+
+  /// Generates a key if there is none, unless existing origins were written with one.
+  ///
+  /// @param catalog reaches the catalog if that is running. It knows the origins that are remote or
+  ///   down, whose marker files cannot be checked
+  void generateIfMissing(@Nullable MessageBus catalog) {
+    var file = config.clusterKeyFile();
+    // A dangling symlink may point to an unmounted volume and must not be replaced.
+    if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    if (catalog != null && !NodeStatusReader.listOriginRows(catalog).isEmpty()) {
+      throw ClusterKeyException.missing(file);
+    }
+    SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
+    LOG.info(
+        "Generated a cluster key; back it up, since data cannot be verified without it file={}",
+        file);
+  }
+
+  void warnIfExposed() {
+    var file = config.clusterKeyFile();
+    if (SecretFile.isReadableByOthers(file)) {
+      LOG.warn("Cluster key is readable by other users; run chmod 600 on it file={}", file);
     }
   }
 

@@ -3,7 +3,7 @@ package io.kintsugi;
 import java.nio.file.Path;
 
 /// Refuses a start because the origins were written with a key that the node does not have.
-final class ClusterKeyException extends RuntimeException {
+public final class ClusterKeyException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   ClusterKeyException(String message) {

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /// Implements `kintsugi config check`: validates the files and directories that a configuration
 /// refers to, then tests the database and the peers. It changes nothing, so it is safe beside a
 /// running node.
-final class ConfigChecker {
+public final class ConfigChecker {
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
 
   /// Bounds the tests of the database and the peers, whatever a server or resolver does.
@@ -45,7 +45,7 @@ final class ConfigChecker {
   /// local file.
   ///
   /// @param offline skips the database and the peers
-  static boolean run(NodeConfig config, boolean offline, PrintStream out) {
+  public static boolean run(NodeConfig config, boolean offline, PrintStream out) {
     checkFiles(config).forEach(out::println);
     var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
     findings.forEach(out::println);
@@ -56,7 +56,7 @@ final class ConfigChecker {
 
   /// Throws if a new single node can write to none of its disks, since it could not journal its
   /// first settings. A disk that hangs is waited for later.
-  static void requireUsableDiskAtFirstStart(NodeConfig config) {
+  public static void requireUsableDiskAtFirstStart(NodeConfig config) {
     if (config.cluster() != null || DataDirectoryLock.hasBeenUsed(config.dataDir())) {
       return;
     }

@@ -3,7 +3,6 @@ package io.kintsugi;
 import io.kintsugi.common.MountCheck;
 import io.kintsugi.config.ConfigDiff;
 import io.kintsugi.config.NodeConfig;
-import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.core.KintsugiException;
@@ -28,26 +27,27 @@ import org.slf4j.LoggerFactory;
 /// Everything is read and validated before anything is applied, so an invalid file, certificate or
 /// origin changes nothing. [NodeConfig#withReloadableSettings] decides what is applied; the other
 /// changed settings are logged.
-final class ConfigReloader {
+public final class ConfigReloader {
   private static final Logger LOG = LoggerFactory.getLogger(ConfigReloader.class);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(30);
 
   /// The verticles besides `origin` that have reloadable settings.
-  private static final List<String> VERTICLES = List.of("catalog", "gc", "cache", "federation");
+  private static final List<String> VERTICLES =
+      List.of("access", "s3", "catalog", "gc", "cache", "federation");
 
   private final KintsugiNode node;
   private final Supplier<NodeConfig> source;
   private volatile NodeConfig current;
 
   /// @param source resolves the flags, the environment and the configuration file again
-  ConfigReloader(KintsugiNode node, NodeConfig startupConfig, Supplier<NodeConfig> source) {
+  public ConfigReloader(KintsugiNode node, NodeConfig startupConfig, Supplier<NodeConfig> source) {
     this.node = node;
     this.source = source;
     current = startupConfig;
   }
 
-  synchronized void reload() {
+  public synchronized void reload() {
     NodeConfig requested;
     NodeConfig next;
     TlsCertificate certificate;
@@ -57,7 +57,7 @@ final class ConfigReloader {
       next = current.withReloadableSettings(requested);
       certificate = loadCertificate(next);
       // The last check and the first change: only this verticle can refuse its settings.
-      node.reconfigure("origin", next);
+      node.reconfigure("origin", next).await();
     } catch (RuntimeException e) {
       LOG.error("Reload failed, keeping the previous configuration cause=\"{}\"", describe(e));
       return;
@@ -104,21 +104,19 @@ final class ConfigReloader {
 
   private void apply(NodeConfig next, @Nullable TlsCertificate certificate) {
     if (certificate != null) {
-      node.replaceCertificate(certificate);
+      node.certificate().replace(certificate);
     }
-    if (next.mode() == NodeMode.SERVE) {
-      node.replaceCredentials(next);
-    }
+
     current.logLevels().keySet().stream()
         .filter(name -> !next.logLevels().containsKey(name))
         .forEach(LoggingConfigurator::resetLevel);
     LoggingConfigurator.apply(next.node(), next.logFormat(), next.logLevels());
     node.setConfig(next);
-    VERTICLES.forEach(verticle -> node.reconfigure(verticle, next));
+    VERTICLES.forEach(verticle -> node.reconfigure(verticle, next).await());
   }
 
   /// Replaces the self-signed certificate whenever it has expired or the clock has left its period.
-  void keepCertificateValid() {
+  public void keepCertificateValid() {
     Thread.ofPlatform()
         .daemon()
         .name("certificate-renewal")
@@ -133,8 +131,8 @@ final class ConfigReloader {
   private synchronized void renewCertificate() {
     var tls = current.tls();
     try {
-      if (tls != null && tls.selfSigned() && node.presentsInvalidCertificate()) {
-        node.replaceCertificate(TlsCertificate.load(tls));
+      if (tls != null && tls.selfSigned() && node.certificate().isInvalid()) {
+        node.certificate().replace(TlsCertificate.load(tls));
       }
     } catch (RuntimeException e) {
       LOG.error("Cannot renew the self-signed certificate cause=\"{}\"", describe(e));
@@ -143,7 +141,7 @@ final class ConfigReloader {
 
   /// Handles SIGHUP with `sun.misc.Signal`, the JDK's only signal API. It is called by reflection
   /// because the compiler warning for it cannot be suppressed.
-  static void onHangup(Runnable task) {
+  public static void onHangup(Runnable task) {
     try {
       var signalType = Class.forName("sun.misc.Signal");
       var handlerType = Class.forName("sun.misc.SignalHandler");
@@ -170,7 +168,7 @@ final class ConfigReloader {
   /// notices files that are replaced through symbolic links, as certbot and Kubernetes do.
   ///
   /// @param initial the [versions][#readVersions] that the node started with
-  void watch(Path configFile, List<String> initial) {
+  public void watch(Path configFile, List<String> initial) {
     Thread.ofPlatform()
         .daemon()
         .name("config-watch")
@@ -190,7 +188,7 @@ final class ConfigReloader {
         });
   }
 
-  static List<String> readVersions(Path configFile, NodeConfig config) {
+  public static List<String> readVersions(Path configFile, NodeConfig config) {
     var tls = config.tls();
     var files =
         tls == null

@@ -1,6 +1,7 @@
 package io.kintsugi;
 
 import io.kintsugi.config.ClusterCertificates;
+import io.kintsugi.config.NodeConfig;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
@@ -8,21 +9,20 @@ import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.DeploymentState;
 import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Secret;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Records the outcome of each deployment and publishes the node's state for the `member` verticle.
 final class DeploymentReporter {
-  private static final Pattern SECRET_SETTING =
-      Pattern.compile("(?i).*(token|secret|secretKey|password)|postgres");
   private static final Pattern URI_CREDENTIALS = Pattern.compile("://\\S*@");
   private static final int MAX_CAUSE_CHARS = 300;
 
@@ -43,8 +43,11 @@ final class DeploymentReporter {
     record(entry, "deployed", null);
   }
 
-  void recordFailed(VerticleDeploymentConfig.Entry entry, JsonObject settings, Throwable cause) {
-    record(entry, "failed", "failed to start: " + describe(cause, settings));
+  void recordFailed(VerticleDeploymentConfig.Entry entry, NodeConfig config, Throwable cause) {
+    var secrets =
+        Stream.concat(
+            Stream.ofNullable(config.secrets().adminToken()), Stream.ofNullable(config.s3Secret()));
+    record(entry, "failed", "failed to start: " + describe(cause, secrets.toList()));
   }
 
   /// A self-signed certificate counts as never expiring, because the node renews it.
@@ -99,20 +102,16 @@ final class DeploymentReporter {
   }
 
   /// Returns one line for the health endpoints. A library's exception may quote a setting, so the
-  /// verticle's secrets and the credentials in URIs are removed.
-  static String describe(Throwable cause, JsonObject settings) {
+  /// node's secrets and the credentials in URIs are removed.
+  static String describe(Throwable cause, List<Secret> secrets) {
     var text =
         switch (cause) {
           case KintsugiException failure -> failure.text();
           case StartupException failure -> String.valueOf(failure.getMessage());
           default -> cause.toString();
         };
-    for (var setting : settings) {
-      if (SECRET_SETTING.matcher(setting.getKey()).matches()
-          && setting.getValue() instanceof String secret
-          && !secret.isEmpty()) {
-        text = text.replace(secret, "***");
-      }
+    for (var secret : secrets) {
+      text = text.replace(secret.reveal(), "***");
     }
     var line = URI_CREDENTIALS.matcher(text.lines().findFirst().orElse("")).replaceAll("://***@");
     return line.substring(0, Math.min(line.length(), MAX_CAUSE_CHARS));

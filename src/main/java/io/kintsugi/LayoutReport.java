@@ -20,18 +20,18 @@ import java.util.function.Function;
 
 /// Tells the operator which layout new buckets get, how many lost origins it survives, and which
 /// origins would be lost together because they are on the same device.
-final class LayoutReport {
+public final class LayoutReport {
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
   private LayoutReport() {}
 
   /// @param originCount the size of the pool, which includes origins added at run time
-  static List<String> describe(int originCount, List<OriginDefinition> configured) {
+  public static List<String> describe(int originCount, List<OriginDefinition> configured) {
     return describe(originCount, configured, LayoutReport::findDevice);
   }
 
   /// The layout of a cluster depends on the other nodes, so only shared devices are reported.
-  static List<String> describeClusterNode(List<OriginDefinition> configured) {
+  public static List<String> describeClusterNode(List<OriginDefinition> configured) {
     var lines = new ArrayList<String>();
     lines.add("layout depends on the whole cluster; see kintsugi durability");
     findSharedDevices(configured, LayoutReport::findDevice)
@@ -40,14 +40,14 @@ final class LayoutReport {
   }
 
   /// Warns about disks that seem not to be mounted.
-  static List<String> describeMounts(NodeConfig config) {
+  public static List<String> describeMounts(NodeConfig config) {
     return MountCheck.findWarnings(config.shardOrigins(), config.dataDir()).values().stream()
         .map(warning -> "warning: " + warning)
         .toList();
   }
 
   /// Warns about the origins of a node that it has probed and cannot use.
-  static List<String> describeUnused(List<OriginState> origins, String node) {
+  public static List<String> describeUnused(List<OriginState> origins, String node) {
     return origins.stream()
         .filter(origin -> node.equals(origin.node()) && !origin.owned())
         .filter(origin -> origin.health() == HealthStatus.UNHEALTHY)
@@ -57,7 +57,7 @@ final class LayoutReport {
         .toList();
   }
 
-  static List<String> describe(
+  public static List<String> describe(
       int originCount, List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
     var layout = PoolTopology.defaultLayout(originCount);
     var lines = new ArrayList<String>();

@@ -185,7 +185,7 @@ public final class Main {
     watchedFile.ifPresent(file -> reloader.join().watch(file, versions.orElseThrow()));
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);
-      if (config.cluster() == null && node.awaitsRecovery()) {
+      if (config.cluster() == null && NodeStatusReader.awaitsRecovery(node.bus())) {
         System.out.println(
             "the disks hold a store, but the database is empty; stop this node and run:");
         System.out.println("  " + recoverCommand("recover", commandLine));
@@ -215,11 +215,13 @@ public final class Main {
     if (config.cluster() != null) {
       LayoutReport.describeClusterNode(config.shardOrigins()).forEach(System.out::println);
     } else if (!config.shardOrigins().isEmpty()) {
-      LayoutReport.describe(node.poolSize(), config.shardOrigins()).forEach(System.out::println);
+      int poolSize = NodeStatusReader.poolSize(node.bus(), config.shardOrigins().size());
+      LayoutReport.describe(poolSize, config.shardOrigins()).forEach(System.out::println);
     }
     LayoutReport.describeMounts(config).forEach(System.out::println);
-    if (!node.awaitsRecovery()) {
-      LayoutReport.describeUnused(node.listOrigins(), config.node()).forEach(System.out::println);
+    if (!NodeStatusReader.awaitsRecovery(node.bus())) {
+      LayoutReport.describeUnused(NodeStatusReader.listOrigins(node.bus()), config.node())
+          .forEach(System.out::println);
     }
     if ("root".equals(System.getProperty("user.name"))) {
       System.out.println("warning: running as root; use an unprivileged account instead");
@@ -251,7 +253,7 @@ public final class Main {
   }
 
   private static void printKeyNotice(NodeConfig config, KintsugiNode node) {
-    if (!node.isKeyCopyConfirmed()) {
+    if (!NodeStatusReader.isKeyCopyConfirmed(node.bus())) {
       System.out.println("cluster key: " + config.clusterKeyFile());
       System.out.println(
           "  Nothing can be recovered without it. Copy it to a safe place away from this machine,");

@@ -23,7 +23,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Waits for the names, addresses, disks and external database of a node. All methods block.
-final class StartupPrerequisites {
+public final class StartupPrerequisites {
   /// The listeners skip a missing IPv6 address, because IPv6 may be disabled.
   private static final Duration IPV6_WAIT = Duration.ofSeconds(30);
 
@@ -33,7 +33,7 @@ final class StartupPrerequisites {
   private StartupPrerequisites() {}
 
   /// Reads the configuration, again and again while a host name in it does not resolve.
-  static <T> T resolveConfig(Supplier<T> source) {
+  public static <T> T resolveConfig(Supplier<T> source) {
     var resolved = new ArrayList<T>();
     // Nothing has been started yet, so SIGTERM simply ends the process.
     new StartupWait(Promise.<Void>promise().future())
@@ -53,7 +53,7 @@ final class StartupPrerequisites {
     return resolved.getFirst();
   }
 
-  static void await(NodeConfig config, Future<Void> cancelled) {
+  public static void await(NodeConfig config, Future<Void> cancelled) {
     var wait = new StartupWait(cancelled);
     long ipv6DeadlineNanos = System.nanoTime() + IPV6_WAIT.toNanos();
     wait.until(
@@ -102,5 +102,19 @@ final class StartupPrerequisites {
     } catch (IOException e) {
       return "Cannot listen on " + host + ": " + e.getMessage();
     }
+  }
+
+  /// Stops waiting for a long step if the start is cancelled. The step ends with the database.
+  static void runUnlessCancelled(Runnable step, Future<Void> cancelled) {
+    var done = Promise.<Void>promise();
+    cancelled.onSuccess(_ -> done.tryFail(new StartupException("shutdown requested")));
+    Thread.ofPlatform()
+        .daemon()
+        .uncaughtExceptionHandler((_, cause) -> done.tryFail(cause))
+        .start(() -> {
+          step.run();
+          done.tryComplete();
+        });
+    done.future().await();
   }
 }

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -19,7 +20,9 @@ import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Context;
 import io.vertx.core.Deployable;
+import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.ClientAuth;
 import io.vertx.core.http.ConnectionPoolTooBusyException;
@@ -449,11 +452,26 @@ class ArchitectureTest {
     var roots =
         CODE.stream()
             .filter(type -> type.isAssignableTo(Deployable.class))
-            .filter(
-                type -> type.getModifiers().contains(JavaModifier.PUBLIC) && !type.isInterface())
+            .filter(type ->
+                type.getModifiers().containsAll(Set.of(JavaModifier.PUBLIC, JavaModifier.FINAL)))
             .map(JavaClass::getName)
             .collect(Collectors.toSet());
     assertThat(listed).isEqualTo(roots);
+  }
+
+  @Test
+  void verticlesGetTheirSettingsAsRecords() {
+    noClasses()
+        .should()
+        .callMethodWhere(
+            describe(
+                "reads or sets a deployment's JSON configuration",
+                (JavaMethodCall call) ->
+                    Set.of("config", "setConfig").contains(call.getName())
+                        && (call.getTargetOwner().isAssignableTo(Deployable.class)
+                            || call.getTargetOwner().isAssignableTo(Context.class)
+                            || call.getTargetOwner().isAssignableTo(DeploymentOptions.class))))
+        .check(CODE);
   }
 
   @Test
@@ -490,8 +508,6 @@ class ArchitectureTest {
             .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
             // Each periodic job serves this call under its own address.
             .filter(method -> !method.equals("JobContract.GET_JOB"))
-            // So does each verticle that has reloadable settings.
-            .filter(method -> !method.equals("ConfigContract.RECONFIGURE"))
             // The node itself replaces its database.
             .filter(method -> !method.equals("DatabaseContract.REPLACE"))
             .toList();

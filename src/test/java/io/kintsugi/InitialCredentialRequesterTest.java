@@ -12,9 +12,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 /// Tests in which states of the catalog a node asks for credentials.
 class InitialCredentialRequesterTest {
   private final Vertx vertx = Vertx.vertx();
-  private final RuntimeEnvironment env = VertxEnvironment.of(vertx, new JsonObject());
+  private final RuntimeEnvironment env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
 
   @AfterEach
   void close() {

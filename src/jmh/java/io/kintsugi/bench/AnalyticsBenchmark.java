@@ -2,8 +2,6 @@ package io.kintsugi.bench;
 
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.analytics.AnalyticsControlVerticle;
-import io.kintsugi.analytics.AnalyticsWorkerVerticle;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
@@ -12,7 +10,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -110,17 +108,19 @@ public final class AnalyticsBenchmark {
     try (var cluster = new InProcessCluster()) {
       var nodes = new ArrayList<Vertx>();
       for (int id = 1; id <= workers; id++) {
-        var config =
-            JsonObject.of(
-                "node", "worker-" + id, "directory", directory.resolve("" + id).toString());
-        var options =
-            new DeploymentOptions()
-                .setConfig(config.put("founderFile", directory.resolve("founder").toString()));
+
         nodes.add(cluster.addNode("worker-" + id));
         if (id == 1) {
-          nodes.getFirst().deployVerticle(new AnalyticsControlVerticle(), options).await();
+          nodes
+              .getFirst()
+              .deployVerticle(TestVerticles.control("worker-1", directory.resolve("founder")))
+              .await();
         }
-        nodes.getLast().deployVerticle(new AnalyticsWorkerVerticle(), options).await();
+        nodes
+            .getLast()
+            .deployVerticle(
+                TestVerticles.worker("worker-" + id, directory.resolve("" + id), new JsonObject()))
+            .await();
       }
       var client = TestBusClient.deploy(nodes.getFirst());
       await()

@@ -5,6 +5,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -33,7 +34,7 @@ public final class ByteStreamBenchmark {
 
     @Override
     public Future<?> start() {
-      env = VertxEnvironment.of(vertx, config());
+      env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       return env.bus().registered();
     }
 

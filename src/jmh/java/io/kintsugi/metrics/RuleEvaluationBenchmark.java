@@ -14,7 +14,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -52,8 +52,8 @@ public final class RuleEvaluationBenchmark {
       var starts = new LinkedBlockingQueue<Long>();
       client.create(() -> serve(client.env().bus(), store, starts));
       var config =
-          JsonObject.of(
-              "postgres", TestPostgres.freshDatabase().revealUri(), "keyFile", keyFile.toString());
+          new AlertVerticle.Settings(
+              TestPostgres.freshDatabase(), keyFile, keyFile.resolveSibling("alert-channels"));
       var setup = deploy(vertx, config, Duration.ofDays(1).toMillis());
       for (int i = 0; i < rules; i++) {
         client.request(AlertContract.CREATE_RULE, rule(i, metrics));
@@ -111,10 +111,12 @@ public final class RuleEvaluationBenchmark {
     return bus;
   }
 
-  private static String deploy(Vertx vertx, JsonObject config, long evaluationMillis) {
-    var options =
-        new DeploymentOptions().setConfig(config.copy().put("evaluationMillis", evaluationMillis));
-    return vertx.deployVerticle(new AlertVerticle(), options).await();
+  private static String deploy(Vertx vertx, AlertVerticle.Settings config, long evaluationMillis) {
+    var settings =
+        TestVerticles.override(config, JsonObject.of("evaluationMillis", evaluationMillis));
+    return vertx
+        .deployVerticle(new AlertVerticle().configure(TestVerticles.PROCESS, settings))
+        .await();
   }
 
   private static RuleChange rule(int index, int metrics) {

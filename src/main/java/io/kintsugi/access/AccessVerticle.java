@@ -1,9 +1,7 @@
 package io.kintsugi.access;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.util.Objects.requireNonNull;
-
 import io.kintsugi.access.oidc.OidcClient;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.common.SealedRecords;
 import io.kintsugi.common.job.ClockGuard;
@@ -23,30 +21,35 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.Secret;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
-import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.sql.FeatureDatabase;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import io.vertx.core.VerticleBase;
+import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.
-///
-/// Configuration:
-/// - `postgres` (a URI) or `postgresFile` (a file containing it)
-/// - `keyFile`: holds the cluster key, which encrypts S3 secrets
-/// - `mode`: no initial credentials are issued if it is `dev`
-/// - `hasS3Key`: whether an S3 key is configured, so that no initial one is needed
-/// - `adminToken`: an optional token of the built-in user, which is never stored
-/// - `oidc`: the JSON text of the [OidcSettings], if there is a provider
-public final class AccessVerticle extends VerticleBase {
+public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Settings> {
+  /// The settings of access control.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts S3 secrets
+  /// @param serving false in development mode, which issues no initial credentials
+  /// @param hasS3Key whether an S3 key is configured, so that no initial one is needed
+  /// @param adminToken a token of the built-in user, which is never stored
+  public record Settings(
+      PgConnectionConfig database,
+      Path keyFile,
+      boolean serving,
+      boolean hasS3Key,
+      @Nullable Secret adminToken,
+      @Nullable OidcSettings oidc) {}
+
   private static final int POOL_SIZE = 3;
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
 
@@ -63,12 +66,10 @@ public final class AccessVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    return vertx
-        .fileSystem()
-        .readFile(requireSetting("keyFile"))
-        .map(content -> KeyRing.of(ClusterKey.parse(content.toString(US_ASCII).strip())))
+    return readClusterKey(settings().keyFile())
+        .map(KeyRing::of)
         .compose(keys ->
-            FeatureDatabase.open(vertx, config(), "access", POOL_SIZE)
+            FeatureDatabase.open(vertx, settings().database(), "access", POOL_SIZE)
                 .compose(db -> registerHandlers(db, keys)));
   }
 
@@ -77,13 +78,9 @@ public final class AccessVerticle extends VerticleBase {
     return database == null ? Future.succeededFuture() : database.close();
   }
 
-  private String requireSetting(String name) {
-    return requireNonNull(config().getString(name), name + " is missing");
-  }
-
   private Future<Void> registerHandlers(FeatureDatabase db, KeyRing keys) {
     database = db;
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var bus = env.bus();
     var users = new UserRepository(db);
     var credentials = new CredentialRepository(db);
@@ -93,17 +90,18 @@ public final class AccessVerticle extends VerticleBase {
     var journal = new JournaledWriter(bus);
     var fencedAccess = new FencedAccess(env::nanos, issuer::newToken);
     var initial = new InitialCredentialIssuer(credentials, issuer, fencedAccess, journal);
-    boolean serving = !"dev".equals(config().getString("mode"));
-    boolean needsS3Key = serving && !config().getBoolean("hasS3Key", false);
+    boolean serving = settings().serving();
+    boolean needsS3Key = serving && !settings().hasS3Key();
     var index = new CredentialIndex(env, credentials);
     var resolver =
         new CredentialResolver(
-            credentials, identities, index, issuer, fencedAccess, config().getString("adminToken"));
+            credentials, identities, index, issuer, fencedAccess, settings().adminToken());
     var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, resolver);
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var passwords = new PasswordRepository(db, keys);
     var sealed = new SealedRecords(keys);
-    var oidc = createOidcClient(env, sealed);
+    var oidc =
+        settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
     var logins =
         new LoginResolver(
             passwords, identities, fencedAccess, oidc == null ? null : oidc.settings().issuer());
@@ -185,9 +183,10 @@ public final class AccessVerticle extends VerticleBase {
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> refresh.runNow());
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
-          bus.subscribe(
-              AccessContract.CONFIGURATION_RELOADED,
-              configured -> resolver.setConfiguredToken(configured.adminToken()));
+          onReload(next -> {
+            resolver.setConfiguredToken(next.adminToken());
+            return Future.succeededFuture();
+          });
           new PeriodicJob(
                   env,
                   TaskKind.CREDENTIAL_PURGE,
@@ -264,13 +263,6 @@ public final class AccessVerticle extends VerticleBase {
             fencedAccess.onFenceChanged(state.fence().code());
           }
         });
-  }
-
-  private @Nullable OidcClient createOidcClient(RuntimeEnvironment env, SealedRecords sealed) {
-    var json = config().getString("oidc");
-    return json == null
-        ? null
-        : new OidcClient(vertx, env, JsonCodec.decode(json, OidcSettings.class), sealed);
   }
 
   private static void handleLogins(

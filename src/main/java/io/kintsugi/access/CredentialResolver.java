@@ -10,6 +10,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Secret;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.Optional;
@@ -40,7 +41,7 @@ final class CredentialResolver {
       CredentialIndex index,
       CredentialIssuer issuer,
       FencedAccess fencedAccess,
-      @Nullable String configuredToken) {
+      @Nullable Secret configuredToken) {
     this.repository = repository;
     this.identities = identities;
     this.index = index;
@@ -49,8 +50,8 @@ final class CredentialResolver {
     setConfiguredToken(configuredToken);
   }
 
-  void setConfiguredToken(@Nullable String token) {
-    configuredTokenHash = token == null ? null : Digests.sha256Hex(token);
+  void setConfiguredToken(@Nullable Secret token) {
+    configuredTokenHash = token == null ? null : Digests.sha256Hex(token.reveal());
   }
 
   boolean hasConfiguredToken() {

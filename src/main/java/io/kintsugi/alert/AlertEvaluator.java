@@ -43,13 +43,16 @@ final class AlertEvaluator {
 
   private final LeaseTerm term;
   private final AlertStore store;
-  private final AlertConfig config;
+  private final AlertVerticle.Settings config;
   private final Runnable onNotificationsQueued;
   private final MetricsObserver metrics;
   private boolean criticalAlertFiring;
 
   AlertEvaluator(
-      LeaseTerm term, AlertStore store, AlertConfig config, Runnable onNotificationsQueued) {
+      LeaseTerm term,
+      AlertStore store,
+      AlertVerticle.Settings config,
+      Runnable onNotificationsQueued) {
     this.term = term;
     this.store = store;
     this.config = config;
@@ -59,7 +62,7 @@ final class AlertEvaluator {
 
   void start() {
     new PeriodicJob(term, TaskKind.ALERT_EVALUATION, this::evaluate)
-        .firstAfter(config.evaluationInterval())
+        .firstAfter(Duration.ofMillis(config.evaluationMillis()))
         .pausing(this::nextPause)
         .start();
     new PeriodicJob(term, TaskKind.ALERT_PURGE, this::purge)
@@ -75,7 +78,7 @@ final class AlertEvaluator {
   /// Watches a critical alert closely, so that it does not outlast its cause by longer than its
   /// rule demands.
   private Duration nextPause() {
-    var usual = config.evaluationInterval();
+    var usual = Duration.ofMillis(config.evaluationMillis());
     return criticalAlertFiring && usual.compareTo(CRITICAL_INTERVAL) > 0
         ? CRITICAL_INTERVAL
         : usual;
@@ -143,7 +146,11 @@ final class AlertEvaluator {
               .forEach(alerts::add);
           var planner =
               new NotificationPlanner(
-                  rules, alerts, config.repeatInterval(), now, () -> AlertIds.next(term.random()));
+                  rules,
+                  alerts,
+                  Duration.ofMillis(config.repeatMillis()),
+                  now,
+                  () -> AlertIds.next(term.random()));
           return SequentialFutures.forEach(
               channels.result(),
               channel -> {

@@ -7,26 +7,44 @@ import io.kintsugi.alert.event.EventDispatcher;
 import io.kintsugi.alert.event.TargetRequestHandler;
 import io.kintsugi.alert.rule.BuiltInRules;
 import io.kintsugi.alert.store.AlertStore;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.alert.AlertRule;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.sql.FeatureDatabase;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Starts alerting. Every node serves [AlertContract] and watches the database; the holder of the
 /// `alert` lease also evaluates the rules and delivers alerts and bucket events.
-///
-/// The configuration supplies `postgresFile` or `postgres`, the cluster `keyFile` that encrypts
-/// channel secrets, and optionally a `cacheFile` for the channels and the intervals of
-/// [AlertConfig].
-public final class AlertVerticle extends VerticleBase {
+public final class AlertVerticle extends FeatureVerticle<AlertVerticle.Settings> {
+  /// The settings of alerting.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts channel secrets
+  /// @param cacheFile keeps the channels for use while the database is down
+  /// @param repeatMillis how often channels are reminded of an unacknowledged alert
+  public record Settings(
+      PgConnectionConfig database,
+      Path keyFile,
+      Path cacheFile,
+      long evaluationMillis,
+      long repeatMillis) {
+    public Settings(PgConnectionConfig database, Path keyFile, Path cacheFile) {
+      this(
+          database,
+          keyFile,
+          cacheFile,
+          /* evaluationMillis= */ 30_000,
+          /* repeatMillis= */ Duration.ofHours(4).toMillis());
+    }
+  }
+
   private static final int POOL_SIZE = 4;
 
   private record StartupFiles(
@@ -41,19 +59,15 @@ public final class AlertVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var keyFile = config().getString("keyFile");
-    if (keyFile == null) {
-      return Future.failedFuture("alert: keyFile is not configured");
-    }
     return vertx
         .executeBlocking(() -> {
-          var keys = KeyRing.of(ClusterKey.parse(Files.readString(Path.of(keyFile)).strip()));
-          var cache = new OutageSettingsFile(vertx, config().getString("cacheFile"), keys);
+          var keys = KeyRing.of(ClusterKey.parse(Files.readString(settings().keyFile()).strip()));
+          var cache = new OutageSettingsFile(vertx, settings().cacheFile(), keys);
           return new StartupFiles(keys, BuiltInRules.load(), cache, cache.read());
         })
         .map(files -> requireNonNull(files))
         .compose(files ->
-            FeatureDatabase.open(vertx, config(), "alert", POOL_SIZE)
+            FeatureDatabase.open(vertx, settings().database(), "alert", POOL_SIZE)
                 .compose(opened -> {
                   database = opened;
                   return start(new AlertStore(opened, files.builtInRules(), files.keys()), files);
@@ -61,8 +75,8 @@ public final class AlertVerticle extends VerticleBase {
   }
 
   private Future<Void> start(AlertStore store, StartupFiles files) {
-    var env = VertxEnvironment.of(vertx, config());
-    var settings = AlertConfig.from(config());
+    var env = createEnvironment();
+    var settings = settings();
     var sender = new NotificationSender(vertx, env.clock());
     new AlertRequestHandler(env, store).register();
     new RuleRequestHandler(env, store).register();

@@ -122,15 +122,16 @@ final class DatabaseOutageNotifier {
       AlertStore store,
       NotificationSender sender,
       OutageSettingsFile file,
-      AlertConfig config,
+      AlertVerticle.Settings config,
       BooleanSupplier isEvaluator) {
     this.env = env;
     this.store = store;
     this.sender = sender;
     this.file = file;
     this.isEvaluator = isEvaluator;
-    interval = Collections.min(List.of(config.evaluationInterval(), MAX_PROBE_INTERVAL));
-    headStart = config.evaluationInterval().multipliedBy(EVALUATOR_HEAD_START).plus(METRIC_DELAY);
+    var evaluation = Duration.ofMillis(config.evaluationMillis());
+    interval = Collections.min(List.of(evaluation, MAX_PROBE_INTERVAL));
+    headStart = evaluation.multipliedBy(EVALUATOR_HEAD_START).plus(METRIC_DELAY);
   }
 
   /// @param cached what the last run has left, if anything

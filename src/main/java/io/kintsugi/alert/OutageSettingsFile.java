@@ -62,19 +62,18 @@ final class OutageSettingsFile {
       @Nullable List<ReportedOutage> outages) {}
 
   private final Vertx vertx;
-  private final @Nullable Path file;
+  private final Path file;
   private final KeyRing keys;
 
-  /// @param file null to keep nothing
-  OutageSettingsFile(Vertx vertx, @Nullable String file, KeyRing keys) {
+  OutageSettingsFile(Vertx vertx, Path file, KeyRing keys) {
     this.vertx = vertx;
-    this.file = file == null ? null : Path.of(file);
+    this.file = file;
     this.keys = keys;
   }
 
   /// Returns null if the file is missing or unusable. Blocks.
   @Nullable Content read() {
-    if (file == null || !Files.exists(file)) {
+    if (!Files.exists(file)) {
       return null;
     }
     try {
@@ -101,10 +100,7 @@ final class OutageSettingsFile {
 
   /// Replaces the file, or deletes it if there are no channels.
   Future<?> write(OutageSettings settings, List<ReportedOutage> outages) {
-    var target = file;
-    if (target == null) {
-      return Future.succeededFuture();
-    }
+
     var cached =
         new CachedSettings(
             settings.databaseDown(),
@@ -116,15 +112,14 @@ final class OutageSettingsFile {
     return vertx
         .executeBlocking(() -> {
           if (cached.channels().isEmpty()) {
-            Files.deleteIfExists(target);
+            Files.deleteIfExists(file);
           } else {
-            OwnerOnlyFiles.write(
-                target, SecretCipher.wrap(keys, PURPOSE, JsonCodec.encode(cached)));
+            OwnerOnlyFiles.write(file, SecretCipher.wrap(keys, PURPOSE, JsonCodec.encode(cached)));
           }
-          return target;
+          return file;
         })
         .onFailure(cause ->
             LOG.warn(
-                "Failed to cache the alert channels file={} error={}", target, cause.toString()));
+                "Failed to cache the alert channels file={} error={}", file, cause.toString()));
   }
 }

@@ -2,6 +2,7 @@ package io.kintsugi.analytics;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.RemoveWorker;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerList;
@@ -12,25 +13,35 @@ import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /// Routes writes and queries to the workers and monitors them. It keeps no samples, so every node
 /// runs one.
-public final class AnalyticsControlVerticle extends VerticleBase {
+public final class AnalyticsControlVerticle
+    extends FeatureVerticle<AnalyticsControlVerticle.Settings> {
+  /// The settings of the control.
+  ///
+  /// @param choosesFounder false in a standalone worker, which leaves that choice to the control
+  /// @param founderFile where the choice is recorded; null for the catalog
+  public record Settings(
+      boolean choosesFounder, @Nullable Path founderFile, long writeTimeoutMillis) {
+    public Settings(boolean choosesFounder, @Nullable Path founderFile) {
+      this(choosesFounder, founderFile, /* writeTimeoutMillis= */ 10_000);
+    }
+  }
+
   private static final String FOUNDER_LEASE = "analytics-founder";
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var bus = env.bus();
     var startedAt = env.clock().instant();
     var directory = new WorkerDirectory(env);
-    var router =
-        new PartitionRouter(env, directory, config().getLong("writeTimeoutMillis", 10_000L));
+    var router = new PartitionRouter(env, directory, settings().writeTimeoutMillis());
     bus.handle(AnalyticsContract.INGEST, router::ingest);
     bus.handle(AnalyticsContract.AGGREGATE, router::aggregate);
     bus.handle(AnalyticsContract.GET_LATEST_SAMPLES, router::latest);
@@ -43,20 +54,17 @@ public final class AnalyticsControlVerticle extends VerticleBase {
             Future.succeededFuture(
                 new WorkerList(startedAt, directory.live(), directory.missing())));
     bus.handle(AnalyticsContract.REMOVE_WORKER, request -> remove(bus, directory, request));
-    // The process of a standalone worker routes requests too, but leaves this choice to the
-    // control.
-    if (config().getBoolean("choosesFounder", true)) {
+    if (settings().choosesFounder()) {
       bus.handle(AnalyticsWorkerContract.CLAIM_FOUNDER, claim -> chooseFounder(bus, claim));
     }
     return bus.registered();
   }
 
-  /// The choice is recorded in the catalog or, by a standalone control, in a file.
   private Future<Founder> chooseFounder(MessageBus bus, Founder claim) {
-    var file = config().getString("founderFile");
+    var file = settings().founderFile();
     if (file != null) {
       return vertx
-          .executeBlocking(() -> new MarkerFile(Path.of(file)).writeOnce(claim.member()))
+          .executeBlocking(() -> new MarkerFile(file).writeOnce(claim.member()))
           .map(member -> new Founder(requireNonNull(member)));
     }
     return bus.request(

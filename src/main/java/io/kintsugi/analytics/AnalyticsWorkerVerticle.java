@@ -1,16 +1,19 @@
 package io.kintsugi.analytics;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.RaftMessage;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import io.vertx.core.VerticleBase;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +22,40 @@ import org.slf4j.LoggerFactory;
 
 /// Holds partition replicas. It opens its storage in the background, so deployment waits for
 /// neither DuckDB nor an election.
-public final class AnalyticsWorkerVerticle extends VerticleBase {
+public final class AnalyticsWorkerVerticle
+    extends FeatureVerticle<AnalyticsWorkerVerticle.Settings> {
+  /// The settings of a worker.
+  ///
+  /// @param databaseFile relative to `directory`; null for the default name
+  /// @param hourRetentionMillis null to follow the catalog's retention policy
+  public record Settings(
+      Path directory,
+      @Nullable Path databaseFile,
+      long snapshotEntries,
+      @Nullable Long hourRetentionMillis,
+      long startDelayMillis,
+      @JsonUnwrapped Tuning tuning) {}
+
+  /// The settings that only `verticles.json` changes.
+  ///
+  /// @param reserveBytes the free space below which the worker takes no writes
+  public record Tuning(
+      long rawRetentionMillis,
+      long minuteRetentionMillis,
+      long rollUpMillis,
+      long reserveBytes,
+      long reopenDelayMillis,
+      long memoryBytes) {
+    public static final Tuning DEFAULT =
+        new Tuning(
+            /* rawRetentionMillis= */ Duration.ofDays(7).toMillis(),
+            /* minuteRetentionMillis= */ Duration.ofDays(14).toMillis(),
+            /* rollUpMillis= */ Duration.ofHours(1).toMillis(),
+            /* reserveBytes= */ 256_000_000,
+            /* reopenDelayMillis= */ 5_000,
+            /* memoryBytes= */ MemoryBudgets.PROCESS.offHeapAnalyticsBytes());
+  }
+
   /// The problem that a worker reports while its disk is down to the reserve.
   static final String DISK_FULL = "the disk is full";
 
@@ -32,13 +68,13 @@ public final class AnalyticsWorkerVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var storagePool = pool("storage", 1);
     return storagePool
         .run(() ->
             new WorkerStorage(
                 env,
-                config(),
+                settings(),
                 (member, request) -> send(env, member, request),
                 elections::incrementAndGet))
         .compose(opened -> {
@@ -52,7 +88,7 @@ public final class AnalyticsWorkerVerticle extends VerticleBase {
                   request -> raftPool.run(() -> receive(opened, request)));
           maintainer =
               new ReplicaMaintainer(
-                  env, config(), opened, storagePool, () -> requests.counters(elections.get()));
+                  env, settings(), opened, storagePool, () -> requests.counters(elections.get()));
           maintainer.start();
           return env.bus().registered();
         });

@@ -20,7 +20,6 @@ import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.sql.SQLException;
@@ -54,7 +53,7 @@ final class ReplicaMaintainer {
   }
 
   private final RuntimeEnvironment env;
-  private final JsonObject config;
+  private final AnalyticsWorkerVerticle.Settings settings;
   private final WorkerStorage storage;
   private final BlockingPool pool;
   private final Supplier<WorkerCounters> counters;
@@ -70,12 +69,12 @@ final class ReplicaMaintainer {
 
   ReplicaMaintainer(
       RuntimeEnvironment env,
-      JsonObject config,
+      AnalyticsWorkerVerticle.Settings settings,
       WorkerStorage storage,
       BlockingPool pool,
       Supplier<WorkerCounters> counters) {
     this.env = env;
-    this.config = config;
+    this.settings = settings;
     this.storage = storage;
     this.pool = pool;
     this.counters = counters;
@@ -92,16 +91,12 @@ final class ReplicaMaintainer {
           return run(() -> storage.join(request.partition()));
         });
     bus.handle(AnalyticsWorkerContract.EXCLUDE_WORKER.at(storage.member()), this::exclude);
-    env.after(Duration.ofMillis(config.getLong("startDelayMillis", 0L)), this::tick);
+    env.after(Duration.ofMillis(settings.startDelayMillis()), this::tick);
     new PeriodicJob(env, TaskKind.ANALYTICS_ROLLUP, () -> ClockGuard.run(env, this::rollUp))
-        .every(setting("rollUpMillis", Duration.ofHours(1)))
+        .every(Duration.ofMillis(settings.tuning().rollUpMillis()))
         .withBackoff()
         .stalledAfter(Duration.ofHours(1))
         .start();
-  }
-
-  private Duration setting(String name, Duration fallback) {
-    return Duration.ofMillis(config.getLong(name, fallback.toMillis()));
   }
 
   private Future<EmptyResponse> run(StorageTask task) {
@@ -253,7 +248,7 @@ final class ReplicaMaintainer {
 
   /// Without the retention policy, rolls up but expires nothing, and then fails.
   private Future<?> rollUp() {
-    var configured = config.getLong("hourRetentionMillis");
+    var configured = settings.hourRetentionMillis();
     var retentionMillis =
         configured != null
             ? Future.succeededFuture(configured)
@@ -268,8 +263,8 @@ final class ReplicaMaintainer {
 
   private Future<?> proposeRollUp(long retentionMillis) {
     long now = env.clock().millis();
-    long rawMillis = setting("rawRetentionMillis", Duration.ofDays(7)).toMillis();
-    long minuteMillis = setting("minuteRetentionMillis", Duration.ofDays(14)).toMillis();
+    long rawMillis = settings.tuning().rawRetentionMillis();
+    long minuteMillis = settings.tuning().minuteRetentionMillis();
     var command =
         new PartitionCommand.RollUp(
             now - Math.min(rawMillis, retentionMillis),

@@ -1,5 +1,7 @@
 package io.kintsugi.analytics;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.analytics.raft.BusRaftRpcType;
 import io.kintsugi.analytics.raft.ReplicaSet;
 import io.kintsugi.common.OwnerOnlyFiles;
@@ -8,9 +10,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
 import io.kintsugi.contract.analytics.AnalyticsContract.WorkerStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.vertx.core.json.JsonObject;
 import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -72,22 +72,22 @@ final class WorkerStorage {
   /// Blocks while it reads or creates the worker's identity. The replicas are opened later.
   WorkerStorage(
       RuntimeEnvironment env,
-      JsonObject config,
+      AnalyticsWorkerVerticle.Settings config,
       BusRaftRpcType.Sender sender,
       Runnable onLeaderChanged)
       throws IOException {
     this.env = env;
     this.sender = sender;
     this.onLeaderChanged = onLeaderChanged;
-    directory = Path.of(config.getString("directory")).toAbsolutePath();
-    reserveBytes = config.getLong("reserveBytes", 256_000_000L);
-    reopenDelayNanos = Duration.ofMillis(config.getLong("reopenDelayMillis", 5_000L)).toNanos();
+    directory = config.directory().toAbsolutePath();
+    reserveBytes = config.tuning().reserveBytes();
+    reopenDelayNanos = Duration.ofMillis(config.tuning().reopenDelayMillis()).toNanos();
     settings =
         new ReplicaSet.Settings(
             directory.resolve("raft"),
-            directory.resolve(config.getString("databaseFile", "samples.duckdb")),
-            config.getLong("memoryBytes", MemoryBudgets.PROCESS.offHeapAnalyticsBytes()),
-            config.getLong("snapshotEntries", 5_000L),
+            directory.resolve(requireNonNullElse(config.databaseFile(), Path.of("samples.duckdb"))),
+            config.tuning().memoryBytes(),
+            config.snapshotEntries(),
             reserveBytes);
     founded = new MarkerFile(directory.resolve("founded"));
     removed = new MarkerFile(directory.resolve("removed"));

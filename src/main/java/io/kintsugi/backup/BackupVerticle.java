@@ -3,6 +3,7 @@ package io.kintsugi.backup;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.backup.BackupArchive.SchemaDump;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.JournaledWriter;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupFile;
@@ -17,12 +18,10 @@ import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,18 +38,17 @@ import org.slf4j.LoggerFactory;
 /// Like `pg_dump`, it accesses the tables of other features directly. That makes a backup
 /// consistent and a restore atomic across all of them. The metrics history is not in the database
 /// and is handled separately, through [HistoryBackup].
-///
-/// Configuration:
-/// - `postgresFile`: contains the database URI
-/// - `keyFile`: holds the cluster key, which encrypts backups
-public final class BackupVerticle extends VerticleBase {
+public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Settings> {
+  /// The database to back up, and the file of the cluster key, which encrypts backups.
+  public record Settings(PgConnectionConfig database, Path keyFile) {}
+
   private static final Logger LOG = LoggerFactory.getLogger(BackupVerticle.class);
 
   private boolean busy;
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var bus = env.bus();
     bus.handle(BackupContract.CREATE_BACKUP, _ -> runExclusive(() -> create(env)));
     bus.handle(BackupContract.RESTORE_BACKUP, request -> runExclusive(() -> restore(env, request)));
@@ -58,7 +56,7 @@ public final class BackupVerticle extends VerticleBase {
         BackupContract.BACK_UP_METRICS, from -> runExclusive(() -> backUpMetrics(env, from)));
     return blocking(this::keys)
         .compose(keys -> {
-          var keyCopies = new KeyCopyRegister(env, config().getString("keyFile"), keys.current());
+          var keyCopies = new KeyCopyRegister(env, settings().keyFile().toString(), keys.current());
           bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> keyCopies.get());
           bus.handle(BackupContract.CONFIRM_KEY_COPY, keyCopies::confirm);
           return bus.registered();
@@ -180,16 +178,11 @@ public final class BackupVerticle extends VerticleBase {
     return vertx.executeBlocking(task, false).map(result -> requireNonNull(result));
   }
 
-  private BackupRepository repository() throws IOException {
-    return new BackupRepository(PgConnectionConfig.parse(readSetting("postgresFile")));
+  private BackupRepository repository() {
+    return new BackupRepository(settings().database());
   }
 
   private KeyRing keys() throws IOException {
-    return KeyRing.of(ClusterKey.parse(readSetting("keyFile")));
-  }
-
-  private String readSetting(String name) throws IOException {
-    return Files.readString(Path.of(requireNonNull(config().getString(name), name + " is missing")))
-        .strip();
+    return KeyRing.of(ClusterKey.parse(Files.readString(settings().keyFile()).strip()));
   }
 }

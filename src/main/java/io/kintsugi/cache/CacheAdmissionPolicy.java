@@ -1,6 +1,6 @@
 package io.kintsugi.cache;
 
-import io.kintsugi.cache.CacheConfig.Mode;
+import io.kintsugi.cache.CacheSettings.Mode;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.core.Pure;
 
@@ -18,7 +18,7 @@ final class CacheAdmissionPolicy {
   /// @param alreadyCached whether an entry exists or is being written
   /// @param freeBytes the free space on the cache disk
   static AdmissionDecision decide(
-      CacheConfig config,
+      CacheSettings config,
       long sizeBytes,
       boolean remote,
       boolean alreadyCached,

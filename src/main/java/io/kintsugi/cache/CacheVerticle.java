@@ -1,15 +1,13 @@
 package io.kintsugi.cache;
 
-import io.kintsugi.common.ReloadHandler;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.CacheContract;
-import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the offline cache and serves [CacheContract].
-public final class CacheVerticle extends VerticleBase {
+public final class CacheVerticle extends FeatureVerticle<CacheSettings> {
   /// The cache has its own pool, so a hung disk blocks only these threads.
   private static final int THREADS = 2;
 
@@ -17,12 +15,11 @@ public final class CacheVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var cacheConfig = CacheConfig.parse(config());
+    var env = createEnvironment();
     var executor = vertx.createSharedWorkerExecutor("cache", THREADS);
     diskExecutor = executor;
     var cache =
-        new OfflineCache(env, cacheConfig, new CacheDirectory(cacheConfig.directory()), executor);
+        new OfflineCache(env, settings(), new CacheDirectory(settings().directory()), executor);
     var bus = env.bus();
     return cache
         .start()
@@ -33,7 +30,7 @@ public final class CacheVerticle extends VerticleBase {
           bus.handle(CacheContract.STORE_COPY, cache::store);
           bus.handle(CacheContract.READ_COPY, cache::read);
           bus.handle(CacheContract.GET_CACHE, _ -> Future.succeededFuture(cache.view()));
-          ReloadHandler.register(env, "cache", next -> cache.reconfigure(CacheConfig.parse(next)));
+          onReload(cache::reconfigure);
           return bus.registered();
         });
   }

@@ -43,7 +43,7 @@ final class OfflineCache {
   private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(1);
 
   private final RuntimeEnvironment env;
-  private CacheConfig config;
+  private CacheSettings config;
   private final CacheDirectory directory;
   private final WorkerExecutor diskExecutor;
   private final CacheIndex index;
@@ -58,7 +58,7 @@ final class OfflineCache {
 
   OfflineCache(
       RuntimeEnvironment env,
-      CacheConfig config,
+      CacheSettings config,
       CacheDirectory directory,
       WorkerExecutor diskExecutor) {
     this.env = env;
@@ -80,14 +80,14 @@ final class OfflineCache {
         .onSuccess(_ ->
             LOG.info(
                 "Offline cache started mode={} entries={} bytes={} limitBytes={}",
-                config.mode().wireName(),
+                config.mode().label(),
                 index.size(),
                 index.bytes(),
                 config.limitBytes()));
   }
 
   /// Applies a new mode and size limit, and evicts what no longer fits.
-  Future<Void> reconfigure(CacheConfig next) {
+  Future<Void> reconfigure(CacheSettings next) {
     config = next;
     index.setLimitBytes(next.limitBytes());
     return evict();
@@ -253,7 +253,7 @@ final class OfflineCache {
 
   CacheView view() {
     return new CacheView(
-        config.mode().wireName(),
+        config.mode().label(),
         config.limitBytes(),
         index.bytes(),
         index.size(),

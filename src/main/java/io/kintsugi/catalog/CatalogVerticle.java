@@ -2,9 +2,10 @@ package io.kintsugi.catalog;
 
 import static io.kintsugi.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.catalog.dispatch.FenceMode.JOURNAL_SYNC;
-import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.CatalogBucketHandlers;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
@@ -25,27 +26,23 @@ import io.kintsugi.catalog.heal.CatalogHealHandlers;
 import io.kintsugi.catalog.notification.CatalogNotificationHandlers;
 import io.kintsugi.catalog.notification.EventCollector;
 import io.kintsugi.catalog.object.CatalogObjectHandlers;
+import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.catalog.origin.CatalogOriginHandlers;
 import io.kintsugi.catalog.origin.OriginRepository;
 import io.kintsugi.catalog.recovery.CatalogRecoveryHandlers;
 import io.kintsugi.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.catalog.scan.CatalogScanHandlers;
-import io.kintsugi.common.ReloadHandler;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.DatabaseContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.PgPoolFactory;
 import io.kintsugi.sql.SchemaMigrator;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
-import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.SqlConnection;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -57,22 +54,49 @@ import org.slf4j.LoggerFactory;
 
 /// Migrates the database schema, opens the connection pools and registers the handlers of each
 /// subpackage.
-///
-/// Configuration:
-/// - `postgres` (a URI) or `postgresFile` (a file containing it)
-/// - `poolSize`: connections in the general pool (8)
-/// - `originCount`: determines the default bucket layout
-/// - `graceMillis`: how long deleted data is retained (five minutes)
-/// - `orphanGraceMillis`: how long orphans are retained (one day)
-/// - `leaseMillis`: the lease of write sessions (one minute)
-/// - `singletonLeaseMillis`: the lease of services that run on one node (ten seconds)
-/// - `idleTimeoutMillis`: how long commits and lookups wait for a silent database (one minute)
-/// - `counterPauseMillis`: the pause between background updates of the counters (one second)
-/// - `embedded`: whether the database is the node's own, whose integrity it checks
-/// - `damage`: what the check at startup has found; the catalog then stays fenced
-/// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
-///   write no shards wait until they are journaled.
-public final class CatalogVerticle extends VerticleBase {
+public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Settings> {
+  /// The catalog's settings. Those from `originCount` to `maxLockRetentionMillis` are reloadable.
+  ///
+  /// @param embedded whether the database is the node's own, whose integrity it checks
+  /// @param damage what the check at startup has found; the catalog then stays fenced
+  /// @param journal whether the journal is deployed. If so, the catalog starts fenced, and changes
+  ///   that write no shards wait until they are journaled
+  /// @param originCount determines the default bucket layout
+  /// @param graceMillis how long deleted data is retained
+  public record Settings(
+      PgConnectionConfig database,
+      boolean embedded,
+      @Nullable String damage,
+      boolean journal,
+      int originCount,
+      PlacementStrategy poolStrategy,
+      long graceMillis,
+      long orphanGraceMillis,
+      long maxLockRetentionMillis,
+      @JsonUnwrapped Tuning tuning) {}
+
+  /// The settings that only `verticles.json` changes.
+  ///
+  /// @param poolSize connections in the general pool
+  /// @param leaseMillis the lease of write sessions
+  /// @param singletonLeaseMillis the lease of services that run on one node
+  /// @param idleTimeoutMillis how long commits and lookups wait for a silent database
+  /// @param counterPauseMillis the pause between background updates of the counters
+  public record Tuning(
+      int poolSize,
+      long leaseMillis,
+      long singletonLeaseMillis,
+      long idleTimeoutMillis,
+      long counterPauseMillis) {
+    public static final Tuning DEFAULT =
+        new Tuning(
+            /* poolSize= */ 8,
+            /* leaseMillis= */ 60_000,
+            /* singletonLeaseMillis= */ 10_000,
+            /* idleTimeoutMillis= */ 60_000,
+            /* counterPauseMillis= */ 1_000);
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(CatalogVerticle.class);
 
   /// Plans each execution separately, because a cached plan may date from when the tables were
@@ -101,8 +125,6 @@ public final class CatalogVerticle extends VerticleBase {
           + SynchronousReplication.IS_CONFIGURED
           + " FROM change_sequence";
 
-  private static final int DEFAULT_POOL_SIZE = 8;
-
   /// Commit batches run serially.
   private static final int COMMIT_POOL_SIZE = 1;
 
@@ -117,10 +139,6 @@ public final class CatalogVerticle extends VerticleBase {
 
   private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
 
-  private static final long DEFAULT_SINGLETON_LEASE_MILLIS = 10_000;
-  private static final long DEFAULT_COUNTER_PAUSE_MILLIS = 1_000;
-  private static final long DEFAULT_IDLE_TIMEOUT_MILLIS = 60_000;
-
   private final List<Pool> pools = new ArrayList<>();
   private final CatalogRollbackDetector rollbackDetector = new CatalogRollbackDetector();
   private @Nullable PgPoolFactory poolFactory;
@@ -128,27 +146,18 @@ public final class CatalogVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var config = config().copy();
+    var database = settings().database();
     return vertx
-        .executeBlocking(() -> migrateSchema(config))
-        .compose(connectionConfig -> registerHandlers(requireNonNull(connectionConfig), config));
+        .executeBlocking(() -> {
+          SchemaMigrator.migrate(database);
+          return true;
+        })
+        .compose(_ -> registerHandlers(database));
   }
 
   @Override
   public Future<?> stop() {
     return Future.join(pools.stream().map(Pool::close).toList());
-  }
-
-  private static PgConnectionConfig migrateSchema(JsonObject config) throws IOException {
-    var file = config.getString("postgresFile");
-    var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
-    if (uri == null) {
-      throw new IllegalArgumentException(
-          "Cannot start the catalog: set 'postgres' or 'postgresFile'");
-    }
-    var connectionConfig = PgConnectionConfig.parse(uri);
-    SchemaMigrator.migrate(connectionConfig);
-    return connectionConfig;
   }
 
   private Database openDatabase(
@@ -201,19 +210,17 @@ public final class CatalogVerticle extends VerticleBase {
         .onComplete(_ -> connection.close());
   }
 
-  private Future<Void> registerHandlers(PgConnectionConfig connectionConfig, JsonObject config) {
-    var env = VertxEnvironment.of(vertx, config);
+  private Future<Void> registerHandlers(PgConnectionConfig connectionConfig) {
+    var env = createEnvironment();
     clustered = env.bus().isClustered();
-    int size = config.getInteger("poolSize", DEFAULT_POOL_SIZE);
-    var idleTimeout =
-        Duration.ofMillis(config.getLong("idleTimeoutMillis", DEFAULT_IDLE_TIMEOUT_MILLIS));
-    var lease =
-        Duration.ofMillis(config.getLong("singletonLeaseMillis", DEFAULT_SINGLETON_LEASE_MILLIS));
+    var tuning = settings().tuning();
+    var idleTimeout = Duration.ofMillis(tuning.idleTimeoutMillis());
+    var lease = Duration.ofMillis(tuning.singletonLeaseMillis());
     var db =
         openDatabase(
             "catalog",
             connectionConfig,
-            size,
+            tuning.poolSize(),
             DEFAULT_SETTINGS,
             PgPoolFactory.DEFAULT_READ_TIMEOUT,
             env);
@@ -247,16 +254,16 @@ public final class CatalogVerticle extends VerticleBase {
             openPool("catalog-lease", connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
             env,
             new CatalogRollbackDetector());
-    boolean embedded = config.getBoolean("embedded", false);
+    boolean embedded = settings().embedded();
     var databases =
         new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb, embedded && !clustered);
     LOG.info("Catalog ready database={}", connectionConfig);
-    var journalEnabled = config.getBoolean("journal", false);
+    var journalEnabled = settings().journal();
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
     var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
     env.bus().subscribe(DatabaseContract.DAMAGED, event -> fence.onDamage(event.damage()));
-    if (config.getString("damage") != null) {
-      fence.onDamage(config.getString("damage"));
+    if (settings().damage() != null) {
+      fence.onDamage(settings().damage());
     }
     var status = new DatabaseStatusCache(context, env, embedded ? null : connectionConfig);
     env.bus().handle(DatabaseContract.GET_STATUS, status::get);
@@ -270,25 +277,31 @@ public final class CatalogVerticle extends VerticleBase {
     var dispatcher = new CatalogDispatcher(env, fence, changeLog);
     var origins = new OriginRepository(db, env, fence);
     var counters = new CounterUpdater(db);
-    CatalogBucketHandlers.register(dispatcher, databases, counters, config);
-    CatalogObjectHandlers.register(dispatcher, databases, integrity, config);
+    var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
+    var buckets =
+        new BucketRepository(
+            db, env.bus(), () -> settings().originCount(), () -> settings().poolStrategy().label());
+    CatalogBucketHandlers.register(dispatcher, databases, counters, buckets, cap);
+    CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
     ImportTaskRepository.register(dispatcher, db);
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
-    CatalogGcHandlers.register(dispatcher, databases, integrity, config);
+    CatalogGcHandlers.register(
+        dispatcher,
+        databases,
+        integrity,
+        () -> settings().graceMillis(),
+        () -> settings().orphanGraceMillis(),
+        journalEnabled);
     var events = new EventCollector(db, env);
     CatalogNotificationHandlers.register(dispatcher, databases, events);
     CatalogRecoveryHandlers.register(dispatcher, databases, integrity, events);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
     CatalogOriginHandlers.register(dispatcher, databases, origins, counters);
     counters.start(
-        env,
-        Duration.ofMillis(config.getLong("counterPauseMillis", DEFAULT_COUNTER_PAUSE_MILLIS)),
-        () -> fence.state().isUnfenced());
-    // Handlers look up the settings that can be reloaded each time they need them.
-    ReloadHandler.register(env, "catalog", next -> Future.succeededFuture(config.mergeIn(next)));
+        env, Duration.ofMillis(tuning.counterPauseMillis()), () -> fence.state().isUnfenced());
     var policies = new PolicyRepository(db);
     dispatcher.handle(CatalogPolicyContract.LIST_POLICY_ROWS, IGNORE_FENCE, policies::list);
     dispatcher.handle(CatalogPolicyContract.SAVE_POLICY_ROW, JOURNAL_SYNC, policies::save);

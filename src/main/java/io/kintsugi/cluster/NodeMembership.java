@@ -9,6 +9,7 @@ import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.StartupWait;
 import io.kintsugi.core.AcceptHookTransport;
+import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.bus.VertxMessageBus;
@@ -24,7 +25,6 @@ import io.vertx.core.VertxOptions;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.EventBusOptions;
 import io.vertx.core.http.ClientAuth;
-import io.vertx.core.json.JsonObject;
 import io.vertx.core.net.OpenSSLEngineOptions;
 import io.vertx.core.net.PemTrustOptions;
 import java.io.IOException;
@@ -327,7 +327,7 @@ public final class NodeMembership {
     var renewer = new NodeRenewer(config.node(), generation, ownsDatabase(), onReplaced);
     var context = vertx.getOrCreateContext();
     context.runOnContext(
-        _ -> renewer.start(VertxEnvironment.of(vertx, JsonObject.of("node", config.node()))));
+        _ -> renewer.start(VertxEnvironment.of(vertx, new ProcessIdentity(config.node(), null))));
     deregistration = () -> renewer.stop(new VertxMessageBus(vertx)).await();
   }
 

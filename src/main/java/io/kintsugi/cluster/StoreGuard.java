@@ -10,8 +10,8 @@ import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.OriginMarker.Decoded;
 import io.kintsugi.sql.DataDirectoryLock;
@@ -19,7 +19,6 @@ import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.FormatStamp;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -170,7 +169,7 @@ public final class StoreGuard {
   ///
   /// @param onConflict runs if the node must leave the cluster
   public void watch(Vertx vertx, Runnable onConflict) {
-    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var bus = new VertxMessageBus(vertx);
     Runnable check =
         () ->
             check(vertx, bus, onConflict)

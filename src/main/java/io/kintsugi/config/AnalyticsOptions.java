@@ -22,6 +22,8 @@ import picocli.CommandLine.Option;
         "%nAnalytics needs neither PostgreSQL nor origins. Set KINTSUGI_ADMIN_TOKEN to the same"
             + " value for the control and all workers.")
 public final class AnalyticsOptions {
+  public static final long DEFAULT_SNAPSHOT_ENTRIES = 5_000;
+
   private static final int CONTROL_PORT = 8080;
   private static final int MEMBERSHIP_PORT_OFFSET = 1_000;
   private static final int BUS_PORT_OFFSET = 2_000;
@@ -114,7 +116,7 @@ public final class AnalyticsOptions {
   @Option(
       names = "--snapshot-entries",
       description = "Log entries between snapshots, default 5000.")
-  private long snapshotEntries = 5_000;
+  private long snapshotEntries = DEFAULT_SNAPSHOT_ENTRIES;
 
   /// Throws [StartupException] for a missing or invalid setting.
   public Resolved resolve(boolean worker, Map<String, String> env) {

@@ -19,6 +19,9 @@ public record S3ProtocolConfig(
     boolean behindTlsProxy,
     @Nullable String region,
     List<String> corsOrigins) {
+  public static final S3ProtocolConfig DEFAULT =
+      new S3ProtocolConfig(null, /* signatureV2= */ true, false, null, List.of());
+
   private static final Pattern DOMAIN = Pattern.compile("([a-z0-9-]+\\.)*[a-z][a-z0-9-]*");
   private static final Pattern WEB_ORIGIN =
       Pattern.compile("\\*|[a-z][a-z0-9+.-]*://(?=.)[a-z0-9_.:\\[\\]-]*\\*?[a-z0-9_.:-]*");

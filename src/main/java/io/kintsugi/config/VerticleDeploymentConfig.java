@@ -26,6 +26,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
   /// Deployment options of one verticle.
   ///
   /// @param required whether a failed deployment aborts node startup
+  /// @param config changes the verticle's settings, as described by [SettingsOverrides]
   public record Entry(
       String name,
       Class<? extends Deployable> type,
@@ -49,28 +50,9 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
-  /// Verticles with in-memory state. The bus distributes requests round-robin, so a second instance
-  /// would respond from incomplete state.
-  private static final Set<String> SINGLETONS =
-      Set.of(
-          "catalog",
-          "origin",
-          "journal",
-          "gc",
-          "policy",
-          "access",
-          "backup",
-          "member",
-          "cache",
-          "scan",
-          "heal",
-          "control",
-          "worker",
-          "metrics",
-          "alert",
-          "retention",
-          "import",
-          "federation");
+  /// The others have in-memory state. The bus distributes requests round-robin, so a second
+  /// instance would respond from incomplete state.
+  private static final Set<String> SCALABLE = Set.of("object", "rest", "grpc", "s3");
 
   /// Verticles that handle every byte of an object, and by default run on every event loop.
   private static final Set<String> DATA_PATH = Set.of("object", "s3");
@@ -79,6 +61,10 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   public VerticleDeploymentConfig {
     entries = List.copyOf(entries);
+  }
+
+  public List<String> names() {
+    return entries.stream().map(Entry::name).toList();
   }
 
   public VerticleDeploymentConfig restrictTo(List<String> names) {
@@ -121,7 +107,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     if (instances < 1 || instances > MAX_INSTANCES) {
       throw new StartupException(errorPrefix + ": instances must be 1 to 64, not " + instances);
     }
-    if (instances > 1 && SINGLETONS.contains(name)) {
+    if (instances > 1 && !SCALABLE.contains(name)) {
       throw new StartupException(
           errorPrefix
               + ": only one instance is allowed, not "

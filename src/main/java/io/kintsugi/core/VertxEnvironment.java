@@ -9,7 +9,6 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.concurrent.Callable;
@@ -44,11 +43,8 @@ public final class VertxEnvironment implements RuntimeEnvironment {
   }
 
   /// Creates the environment of the calling verticle.
-  ///
-  /// @param config the verticle's configuration, which holds the node name and the process id
-  public static VertxEnvironment of(Vertx vertx, JsonObject config) {
-    return new VertxEnvironment(
-        vertx, config.getString("node", "node-1"), config.getString("processInstanceId"));
+  public static VertxEnvironment of(Vertx vertx, ProcessIdentity process) {
+    return new VertxEnvironment(vertx, process.node(), process.processId());
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.kintsugi.federation;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.OfflineCacheClient;
-import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
@@ -14,7 +14,6 @@ import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
@@ -41,8 +40,7 @@ import io.kintsugi.federation.write.TreeWriteMetrics;
 import io.kintsugi.federation.write.WriteIntentClient;
 import io.kintsugi.federation.write.WriteIntentReplayer;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
-import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -50,19 +48,32 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Every node serves reads. Writes and maintenance run on one node at a time, because they exclude
 /// each other through an in-memory queue per key.
-///
-/// Configuration:
-/// - `hashBytesPerSecond`: per-origin limit for background hashing (50 MB/s; 0 means unlimited)
-/// - `maintenanceTickMillis`: interval between checks for due verification and mirroring (5 s)
-/// - `stallTimeoutMillis`: how long a read may stall before it fails over (3 s)
-/// - `metadataBytes`: size of the metadata cache that is used when no origin responds (100 MB)
-/// - `streamBudgetBytes`: the memory for reads and writes (1/16 of the heap)
-/// - `spoolDirectory`: where uploads are staged while memory is short
-public final class FederationVerticle extends VerticleBase {
-  private static final long HASH_BYTES_PER_SECOND = 50_000_000;
-  private static final long MAINTENANCE_TICK_MILLIS = 5_000;
-  private static final long STALL_TIMEOUT_MILLIS = 3_000;
-  private static final long METADATA_BYTES = 100_000_000;
+public final class FederationVerticle extends FeatureVerticle<FederationVerticle.Settings> {
+  /// The settings of trees.
+  ///
+  /// @param metadataBytes the size of the metadata cache that is used when no origin responds
+  /// @param spoolDirectory where uploads are staged while memory is short
+  /// @param hashBytesPerSecond the limit per origin for background hashing; 0 for none
+  /// @param maintenanceTickMillis the interval between checks for due verification and mirroring
+  /// @param stallTimeoutMillis how long a read may stall before it fails over
+  /// @param streamBudgetBytes the memory for reads and writes
+  public record Settings(
+      long metadataBytes,
+      Path spoolDirectory,
+      long hashBytesPerSecond,
+      long maintenanceTickMillis,
+      long stallTimeoutMillis,
+      long streamBudgetBytes) {
+    public Settings(long metadataBytes, Path spoolDirectory) {
+      this(
+          metadataBytes,
+          spoolDirectory,
+          /* hashBytesPerSecond= */ 50_000_000,
+          /* maintenanceTickMillis= */ 5_000,
+          /* stallTimeoutMillis= */ 3_000,
+          /* streamBudgetBytes= */ MemoryBudgets.PROCESS.treeTransferBytes());
+    }
+  }
 
   /// The block checksums of downloads get a sixteenth of the budget.
   private static final int CHECKSUM_DIVISOR = 16;
@@ -74,7 +85,7 @@ public final class FederationVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var origins = new FileOriginStateCache(env);
     var registry = new TreeRegistry(env, origins);
     var corruptReplicas = new CorruptReplicaRegistry(env);
@@ -82,14 +93,11 @@ public final class FederationVerticle extends VerticleBase {
     var replicaVerifier = new ReplicaVerifier(env, corruptReplicas);
     var hasher =
         new BackgroundFileHasher(
-            replicaVerifier,
-            FileRateLimit.fixed(config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND)));
+            replicaVerifier, FileRateLimit.fixed(settings().hashBytesPerSecond()));
     var locator = new FileLocator(env, origins, metadataLoader, hasher, registry);
     var offlineCache = new OfflineCacheClient(env);
-    var stallTimeout =
-        Duration.ofMillis(config().getLong("stallTimeoutMillis", STALL_TIMEOUT_MILLIS));
-    long budgetBytes =
-        config().getLong("streamBudgetBytes", MemoryBudgets.PROCESS.treeTransferBytes());
+    var stallTimeout = Duration.ofMillis(settings().stallTimeoutMillis());
+    long budgetBytes = settings().streamBudgetBytes();
     long checksumBytes = budgetBytes / CHECKSUM_DIVISOR;
     var limiter =
         new TransferMemoryLimiter(
@@ -101,14 +109,11 @@ public final class FederationVerticle extends VerticleBase {
     var reader =
         new TreeFileReader(
             env, origins, locator, checksumLoader, hasher, offlineCache, limiter, stallTimeout);
-    var metadataCache = new TreeMetadataCache(env.clock(), metadataBytes(config()));
-    ReloadHandler.register(
-        env,
-        "federation",
-        next -> {
-          metadataCache.setLimitBytes(metadataBytes(next));
-          return Future.succeededFuture();
-        });
+    var metadataCache = new TreeMetadataCache(env.clock(), settings().metadataBytes());
+    onReload(next -> {
+      metadataCache.setLimitBytes(next.metadataBytes());
+      return Future.succeededFuture();
+    });
     var metadataService = new TreeMetadataService(locator, reader, metadataCache);
 
     var bus = env.bus();
@@ -139,7 +144,7 @@ public final class FederationVerticle extends VerticleBase {
     bus.subscribe(
         TreeWriteContract.ENTRY_CHANGED,
         event -> metadataCache.invalidateKey(event.bucket(), event.key()));
-    long tickMillis = config().getLong("maintenanceTickMillis", MAINTENANCE_TICK_MILLIS);
+    long tickMillis = settings().maintenanceTickMillis();
     var runner =
         new SingletonRunner(
             env,
@@ -204,7 +209,9 @@ public final class FederationVerticle extends VerticleBase {
       TransferMemoryLimiter limiter) {
     var intents = new WriteIntentClient(env);
     var metrics = new TreeWriteMetrics(env);
-    var staging = UploadReceiver.Staging.of(vertx, config());
+    var staging =
+        UploadReceiver.Staging.of(
+            vertx, settings().spoolDirectory(), UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES);
     var writer =
         new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics, limiter, staging);
     var directories = new TreeDirectoryWriter(env, origins, locator, intents, keyQueue);
@@ -245,9 +252,5 @@ public final class FederationVerticle extends VerticleBase {
     new WriteIntentReplayer(
             env, registry, origins, locator, intents, keyQueue, directories, metrics)
         .start();
-  }
-
-  private static long metadataBytes(JsonObject config) {
-    return config.getLong("metadataBytes", METADATA_BYTES);
   }
 }

@@ -1,38 +1,31 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.heal.repair.ShardInspector;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /// Starts the heal service. Every node repairs shards, but only one plans: it records outages and
 /// queues rebuilds and moves.
-///
-/// The configuration supplies the cluster `keyFile`, used to authenticate shard manifests, and the
-/// process instance id, which lets a restarted node take over its previous claims immediately.
-public final class HealVerticle extends VerticleBase {
+public final class HealVerticle extends FeatureVerticle<HealVerticle.Settings> {
+  /// Names the file of the cluster key, which authenticates shard manifests.
+  public record Settings(Path keyFile) {}
+
   private @Nullable HealScheduler scheduler;
   private @Nullable SingletonRunner planner;
 
   @Override
   public Future<?> start() {
-    var keyFile = config().getString("keyFile");
-    if (keyFile == null) {
-      return Future.failedFuture("heal: keyFile is not configured");
-    }
-    return vertx
-        .fileSystem()
-        .readFile(keyFile)
-        .compose(text -> start(ClusterKey.parse(text.toString().strip())));
+    return readClusterKey(settings().keyFile()).compose(this::start);
   }
 
   private Future<Void> start(ClusterKey key) {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
 
     var newScheduler =
         new HealScheduler(env, KeyRing.of(key), () -> planner != null && planner.isActive());

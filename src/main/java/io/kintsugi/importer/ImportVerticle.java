@@ -1,40 +1,37 @@
 package io.kintsugi.importer;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.contract.ImportContract;
-import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
+import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// Runs imports on one node of the cluster.
-///
-/// Configuration:
-/// - `keyFile`: holds the cluster key, which encrypts the credentials of the sources
-/// - `sourceTimeoutMillis`: how long a source may stall (30 seconds)
-/// - `retryMillis`: the delay after the first interruption of a pass, which then doubles (5
-///   seconds)
-public final class ImportVerticle extends VerticleBase {
+public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Settings> {
+  /// The settings of imports.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts the credentials of the sources
+  /// @param sourceTimeoutMillis how long a source may stall
+  /// @param retryMillis the delay after the first interruption of a pass, which then doubles
+  public record Settings(Path keyFile, long sourceTimeoutMillis, long retryMillis) {
+    public Settings(Path keyFile) {
+      this(keyFile, /* sourceTimeoutMillis= */ 30_000, /* retryMillis= */ 5_000);
+    }
+  }
+
   private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
-    var keyFile = config().getString("keyFile");
-    if (keyFile == null) {
-      return Future.failedFuture("import: keyFile is not configured");
-    }
-    var env = VertxEnvironment.of(vertx, config());
-    var timeout = Duration.ofMillis(config().getLong("sourceTimeoutMillis", 30_000L));
-    var retryDelay = Duration.ofMillis(config().getLong("retryMillis", 5_000L));
-    return vertx
-        .fileSystem()
-        .readFile(keyFile)
-        .compose(file -> {
-          var keys = KeyRing.of(ClusterKey.parse(file.toString().strip()));
-          var connector = new SourceConnector(context, env.clock(), keys, timeout);
+    var env = createEnvironment();
+    var timeout = Duration.ofMillis(settings().sourceTimeoutMillis());
+    var retryDelay = Duration.ofMillis(settings().retryMillis());
+    return readClusterKey(settings().keyFile())
+        .compose(key -> {
+          var connector = new SourceConnector(context, env.clock(), KeyRing.of(key), timeout);
           runner =
               new SingletonRunner(
                   env,

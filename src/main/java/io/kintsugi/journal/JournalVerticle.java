@@ -1,5 +1,7 @@
 package io.kintsugi.journal;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
@@ -13,39 +15,45 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
-import io.vertx.core.json.JsonArray;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Objects;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Starts the journal. It is deployed after the catalog and the origins but before their users,
 /// because the catalog stays fenced until it has been compared with the journal.
 ///
 /// One node runs the journal at a time. The catalogs of the others follow its verdict.
-///
-/// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
-/// between snapshots, and `maintenanceMillis` is the maintenance interval. With `offline`, the
-/// journal only compares and rebuilds: the catalog stays fenced and nothing is replicated.
-/// `keyExisted` and `foundingDoubt` are passed to the [FoundingPolicy]. `repairedStates` names the
-/// fences that a node with `repairsDatabase` ends by itself. `witnessFile` is that of the
-/// [LocalWitness].
-public final class JournalVerticle extends VerticleBase {
+public final class JournalVerticle extends FeatureVerticle<JournalVerticle.Settings> {
+  /// The journal's settings. `clustered`, `keyExisted` and `foundingDoubt` go to [FoundingPolicy].
+  ///
+  /// @param offline only compares and rebuilds: the catalog stays fenced and nothing is replicated
+  /// @param repairedStates the fences that the node ends by itself; null if it repairs nothing
+  /// @param witnessFile that of the [LocalWitness]; null in a cluster
+  public record Settings(
+      Path keyFile,
+      boolean offline,
+      boolean clustered,
+      boolean keyExisted,
+      @Nullable String foundingDoubt,
+      @Nullable List<FenceCode> repairedStates,
+      @Nullable Path witnessFile,
+      @JsonUnwrapped Tuning tuning) {}
+
+  /// The settings that only `verticles.json` changes.
+  ///
+  /// @param snapshotBytes the compressed changes between snapshots; by default, some 60,000 objects
+  public record Tuning(long snapshotBytes, long maintenanceMillis) {
+    public static final Tuning DEFAULT =
+        new Tuning(/* snapshotBytes= */ 16L << 20, /* maintenanceMillis= */ 30_000);
+  }
+
   /// Polling compensates for lost change events.
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   private static final Duration IDLE_POLL_INTERVAL = Duration.ofSeconds(10);
-
-  /// Compressed bytes, which hold some 60,000 small objects.
-  private static final long DEFAULT_SNAPSHOT_BYTES = 16L * 1024 * 1024;
-
-  private static final long DEFAULT_MAINTENANCE_MILLIS = 30_000;
 
   /// After this time a node starts with a fenced catalog instead of waiting for another's verdict.
   private static final long VERDICT_WAIT_MILLIS = 30_000;
@@ -54,15 +62,12 @@ public final class JournalVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var file = Objects.requireNonNull(config().getString("keyFile"), "keyFile is missing");
-    var witnessFile = config().getString("witnessFile");
-    var witness = new LocalWitness(vertx, witnessFile == null ? null : Path.of(witnessFile));
+    var env = createEnvironment();
+    var witness = new LocalWitness(vertx, settings().witnessFile());
     return witness
         .load()
-        .compose(_ -> vertx.fileSystem().readFile(file))
-        .map(content ->
-            KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip())))
+        .compose(_ -> readClusterKey(settings().keyFile()))
+        .map(KeyRing::of)
         .compose(keys -> {
           var started =
               new SingletonRunner(
@@ -71,12 +76,10 @@ public final class JournalVerticle extends VerticleBase {
           return started
               .start()
               .compose(_ ->
-                  started.isActive() || isOffline() ? Future.succeededFuture() : awaitVerdict(env));
+                  started.isActive() || settings().offline()
+                      ? Future.succeededFuture()
+                      : awaitVerdict(env));
         });
-  }
-
-  private boolean isOffline() {
-    return config().getBoolean("offline", false);
   }
 
   private static Future<Void> awaitVerdict(RuntimeEnvironment env) {
@@ -98,9 +101,7 @@ public final class JournalVerticle extends VerticleBase {
   private Future<?> startJournal(LeaseTerm env, KeyRing keys, LocalWitness witness) {
     var founding =
         new FoundingPolicy(
-            config().getBoolean("clustered", env.bus().isClustered()),
-            config().getBoolean("keyExisted", false),
-            config().getString("foundingDoubt"));
+            settings().clustered(), settings().keyExisted(), settings().foundingDoubt());
     var coordinator =
         new JournalCoordinator(
             env,
@@ -108,9 +109,9 @@ public final class JournalVerticle extends VerticleBase {
             keys,
             founding,
             witness,
-            config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES),
+            settings().tuning().snapshotBytes(),
             maintenanceInterval(),
-            isOffline());
+            settings().offline());
     env.onEnd(coordinator::stop);
     var bus = env.bus();
     bus.handle(JournalContract.SYNC, coordinator::sync);
@@ -122,13 +123,10 @@ public final class JournalVerticle extends VerticleBase {
     bus.handle(JournalContract.GET_VERDICT, coordinator::verdict);
     bus.handle(JournalContract.STATUS, coordinator::status);
     bus.subscribe(DatabaseContract.DAMAGED, coordinator::onDamage);
-    if (config().getBoolean("repairsDatabase", false)) {
-      coordinator.followNodeRepair(
-          config().getJsonArray("repairedStates", new JsonArray()).stream()
-              .map(name -> FenceCode.valueOf(name.toString()))
-              .toList());
+    if (settings().repairedStates() != null) {
+      coordinator.followNodeRepair(settings().repairedStates());
     }
-    if (!isOffline()) {
+    if (!settings().offline()) {
       scheduleReplication(env, coordinator);
     }
     return bus.registered().compose(_ -> coordinator.start());
@@ -143,7 +141,7 @@ public final class JournalVerticle extends VerticleBase {
   }
 
   private Duration maintenanceInterval() {
-    return Duration.ofMillis(config().getLong("maintenanceMillis", DEFAULT_MAINTENANCE_MILLIS));
+    return Duration.ofMillis(settings().tuning().maintenanceMillis());
   }
 
   @Override

@@ -7,7 +7,6 @@ import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,15 +26,16 @@ final class HostConditionMonitor {
 
   private final Vertx vertx;
   private final RuntimeEnvironment env;
-  private final @Nullable String dataDir;
-  private final @Nullable String databaseCertificate;
+  private final Path dataDir;
+  private final @Nullable Path databaseCertificate;
   private HostCondition latest = new HostCondition(null, null, null);
 
-  HostConditionMonitor(Vertx vertx, RuntimeEnvironment env, JsonObject config) {
+  HostConditionMonitor(
+      Vertx vertx, RuntimeEnvironment env, Path dataDir, @Nullable Path databaseCertificate) {
     this.vertx = vertx;
     this.env = env;
-    dataDir = config.getString("dataDir");
-    databaseCertificate = config.getString("databaseCertificate");
+    this.dataDir = dataDir;
+    this.databaseCertificate = databaseCertificate;
   }
 
   HostCondition latest() {
@@ -61,12 +61,10 @@ final class HostConditionMonitor {
     T read(Path path) throws IOException, CertificateException;
   }
 
-  private <T> Future<T> read(@Nullable String path, PathReader<T> reader) {
+  private <T> Future<T> read(@Nullable Path path, PathReader<T> reader) {
     return path == null
         ? Future.succeededFuture()
-        : vertx
-            .executeBlocking(() -> reader.read(Path.of(path)), false)
-            .map(Objects::requireNonNull);
+        : vertx.executeBlocking(() -> reader.read(path), false).map(Objects::requireNonNull);
   }
 
   private static Instant readExpiry(Path file) throws IOException, CertificateException {

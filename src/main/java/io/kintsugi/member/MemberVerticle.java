@@ -1,5 +1,6 @@
 package io.kintsugi.member;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.ClusterContract;
@@ -7,31 +8,35 @@ import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
 import io.kintsugi.contract.model.TaskKind;
-import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.BuildVersion;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
+import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /// Serves the local node's deployment state and log levels, and administers the cluster's nodes.
-///
-/// `idleAfterMillis` is the time without activity after which a single node is idle (two minutes).
-public final class MemberVerticle extends VerticleBase {
+public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Settings> {
+  /// The settings of the node's own state.
+  ///
+  /// @param databaseCertificate the client certificate whose expiry is reported
+  /// @param idleAfterMillis the time without activity after which a single node is idle
+  public record Settings(Path dataDir, @Nullable Path databaseCertificate, long idleAfterMillis) {
+    public Settings(Path dataDir, @Nullable Path databaseCertificate) {
+      this(dataDir, databaseCertificate, /* idleAfterMillis= */ 120_000);
+    }
+  }
+
   private static final Duration CLOCK_CHECK_INTERVAL = Duration.ofSeconds(10);
   private static final Duration REGISTER_REFRESH_INTERVAL = Duration.ofSeconds(10);
-  private static final long IDLE_AFTER_MILLIS = 120_000;
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var host = new HostConditionMonitor(vertx, env, config());
+    var env = createEnvironment();
+    var host =
+        new HostConditionMonitor(
+            vertx, env, settings().dataDir(), settings().databaseCertificate());
     host.start();
-    var nodeInfo =
-        new LocalNodeInfo(
-            env,
-            config().getString("version", "unknown"),
-            Instant.parse(config().getString("startedAt", env.clock().instant().toString())),
-            host);
+    var nodeInfo = new LocalNodeInfo(env, BuildVersion.TEXT, env.clock().instant(), host);
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
     env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
     env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);
@@ -49,7 +54,7 @@ public final class MemberVerticle extends VerticleBase {
         .whenIdle(IdlePacer.IDLE_INTERVAL)
         .start()
         .runNow();
-    var quietTime = Duration.ofMillis(config().getLong("idleAfterMillis", IDLE_AFTER_MILLIS));
+    var quietTime = Duration.ofMillis(settings().idleAfterMillis());
     new IdleDetector(env, task -> context.runOnContext(_ -> task.run()), quietTime).start();
     return env.bus().registered();
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.metrics;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.MetricsContract;
@@ -8,11 +10,9 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.model.TaskKind;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostSampler;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,13 +23,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
-public final class MetricsVerticle extends VerticleBase {
+public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Settings> {
+  /// The sources of the metrics, and how often they are read.
+  ///
+  /// @param catalogDirectory that of the embedded database, if there is one
+  public record Settings(
+      @JsonUnwrapped HostSampler.Settings host,
+      @Nullable Path catalogDirectory,
+      long pollMillis,
+      long sampleMillis,
+      long snapshotMillis,
+      long historyMillis) {
+    public Settings(HostSampler.Settings host, @Nullable Path catalogDirectory) {
+      this(
+          host,
+          catalogDirectory,
+          /* pollMillis= */ 5_000,
+          /* sampleMillis= */ SAMPLE_MILLIS,
+          /* snapshotMillis= */ 30_000,
+          /* historyMillis= */ 60_000);
+    }
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(MetricsVerticle.class);
-  private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
-  private static final long HISTORY_MILLIS = 60_000;
   private static final long FINAL_FLUSH_SECONDS = 2;
-  private static final long SNAPSHOT_MILLIS = 30_000;
 
   private @Nullable PrometheusExporter exporter;
   private @Nullable HistoryRecorder historyRecorder;
@@ -37,9 +55,9 @@ public final class MetricsVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var pollInterval = Duration.ofMillis(config().getLong("pollMillis", POLL_MILLIS));
-    var sampleInterval = Duration.ofMillis(config().getLong("sampleMillis", SAMPLE_MILLIS));
+    var env = createEnvironment();
+    var pollInterval = Duration.ofMillis(settings().pollMillis());
+    var sampleInterval = Duration.ofMillis(settings().sampleMillis());
     var history =
         new MetricsHistory(
             Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
@@ -47,16 +65,16 @@ public final class MetricsVerticle extends VerticleBase {
     var conditions = new ConditionCollector(env, collector, pollInterval);
     var prometheus = new PrometheusExporter(vertx, collector, conditions);
     exporter = prometheus;
-    var samplers = HostSampler.startAll(vertx, env, config());
+    var samplers = HostSampler.startAll(vertx, env, settings().host());
     prometheus.include(samplers);
     new SnapshotCollector(env, collector, samplers, ProcessMeters.registry(vertx))
-        .start(Duration.ofMillis(config().getLong("snapshotMillis", SNAPSHOT_MILLIS)));
+        .start(Duration.ofMillis(settings().snapshotMillis()));
     var bus = env.bus();
     bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
     bus.handle(
         MetricsContract.SCRAPE,
         request -> prometheus.scrape(request.componentHealth()).map(ScrapeResult::new));
-    var historyInterval = Duration.ofMillis(config().getLong("historyMillis", HISTORY_MILLIS));
+    var historyInterval = Duration.ofMillis(settings().historyMillis());
     var recorder = new HistoryRecorder(env);
     historyRecorder = recorder;
     var stored = new StoredHistory(env, recorder, historyInterval);
@@ -88,11 +106,10 @@ public final class MetricsVerticle extends VerticleBase {
     conditions.start();
     series.register();
     pacer.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
-    var directory = config().getString("catalogDirectory");
+    var directory = settings().catalogDirectory();
     if (directory != null) {
-      var path = Path.of(directory);
       collector.pollCatalogFreeSpace(
-          () -> vertx.executeBlocking(() -> Files.getFileStore(path).getUsableSpace()));
+          () -> vertx.executeBlocking(() -> Files.getFileStore(directory).getUsableSpace()));
     }
     env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
     return bus.registered();

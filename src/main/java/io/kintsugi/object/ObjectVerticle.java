@@ -1,5 +1,8 @@
 package io.kintsugi.object;
 
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
@@ -7,7 +10,6 @@ import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.read.HedgedReadController;
@@ -25,52 +27,50 @@ import io.kintsugi.object.write.SlowShardMonitor;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
-import io.vertx.core.buffer.Buffer;
-import java.util.Objects;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the object data path: put, get, copy and restripe. Each instance has its own write session
 /// and memory budget.
-///
-/// Configuration:
-/// - `keyFile`: the file that contains the cluster key.
-/// - `streamBudgetBytes`: the memory budget per instance. By default all instances share 7/32 of
-///   the heap.
-/// - `spoolDirectory`: where uploads are staged while memory is short.
-/// - `stagedSegmentBytes`: the size of the segments of a staged object, a multiple of 256 KiB.
-/// - `packs`: false to store every shard in its own file.
-/// - `verifyLocalTags`: false to let downloads skip the block tags of shards on local origins.
-public final class ObjectVerticle extends VerticleBase {
+public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Settings> {
+  /// The settings of the data path.
+  ///
+  /// @param spoolDirectory where uploads are staged while memory is short
+  /// @param stagedSegmentBytes the size of the segments of a staged object, a multiple of 256 KiB
+  /// @param streamBudgetBytes the memory budget per instance; null for an equal share
+  /// @param verifyLocalTags false to let downloads skip the block tags of shards on local origins
+  public record Settings(
+      Path keyFile,
+      Path spoolDirectory,
+      long stagedSegmentBytes,
+      @Nullable Long streamBudgetBytes,
+      boolean verifyLocalTags,
+      DataPathConfig dataPath) {
+    public Settings(Path keyFile, Path spoolDirectory) {
+      this(
+          keyFile,
+          spoolDirectory,
+          /* stagedSegmentBytes= */ UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES,
+          /* streamBudgetBytes= */ null,
+
+          /* verifyLocalTags= */ true,
+          /* dataPath= */ DataPathConfig.DEFAULT);
+    }
+  }
+
   /// The segment lists of downloads get a sixteenth of the budget.
   private static final int SEGMENT_LIST_DIVISOR = 16;
 
-  private final DataPathConfig dataPathConfig;
   private @Nullable WriteSessionManager sessions;
-
-  public ObjectVerticle() {
-    this(DataPathConfig.DEFAULT);
-  }
-
-  ObjectVerticle(DataPathConfig dataPathConfig) {
-    this.dataPathConfig = dataPathConfig;
-  }
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    return vertx
-        .fileSystem()
-        .readFile(Objects.requireNonNull(config().getString("keyFile"), "keyFile is not set"))
-        .map(ObjectVerticle::parseKey)
-        .compose(key -> registerHandlers(env, key));
-  }
-
-  private static ClusterKey parseKey(Buffer file) {
-    return ClusterKey.parse(file.toString().strip());
+    var env = createEnvironment();
+    return readClusterKey(settings().keyFile()).compose(key -> registerHandlers(env, key));
   }
 
   private Future<Void> registerHandlers(RuntimeEnvironment env, ClusterKey key) {
+    var dataPathConfig = settings().dataPath();
     var sessionManager = new WriteSessionManager(env, "object");
     sessions = sessionManager;
     var packPlacements = new PackPlacementCache(env);
@@ -78,16 +78,11 @@ public final class ObjectVerticle extends VerticleBase {
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var effectiveConfig =
-        config().getBoolean("packs", true) ? dataPathConfig : dataPathConfig.withoutPacks();
-
-    var readers =
-        new ObjectReaderFactory(
-            env, origins, hedging, key, config().getBoolean("verifyLocalTags", true));
+    var readers = new ObjectReaderFactory(env, origins, hedging, key, settings().verifyLocalTags());
     var writers =
         new SegmentWriterContext(
             env,
-            effectiveConfig,
+            dataPathConfig,
             key,
             packPlacements,
             new PackWriteBatcher(env, packPlacements),
@@ -101,13 +96,14 @@ public final class ObjectVerticle extends VerticleBase {
             env, budgetBytes() - segmentListBytes, ProcessMeters.registry(vertx));
     var jobFactory = new WriteJobFactory(env, key);
     var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
-    var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
+    var committer = new ObjectCommitter(env, dataPathConfig, sessionManager);
     var load = new ForegroundLoadReporter(env);
     load.start();
     var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
-    var putHandler =
-        new PutObjectHandler(
-            env, jobFactory, writePipeline, committer, UploadReceiver.Staging.of(vertx, config()));
+    var staging =
+        UploadReceiver.Staging.of(
+            vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
+    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging);
     var copyHandler =
         new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
@@ -133,7 +129,7 @@ public final class ObjectVerticle extends VerticleBase {
 
   private long budgetBytes() {
     long share = MemoryBudgets.PROCESS.objectTransferBytes() / context.getInstanceCount();
-    return config().getLong("streamBudgetBytes", share);
+    return requireNonNullElse(settings().streamBudgetBytes(), share);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -17,25 +18,20 @@ import io.kintsugi.origin.runtime.OriginIoStats;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import io.vertx.core.VerticleBase;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// Base verticle for one origin. Manages its lifecycle and handles the health and statistics
 /// requests common to shard and file origins.
-abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
+abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerticle<OriginConfig>
     implements HostedOrigin {
-  private final OriginConfig originConfig;
   private final OriginConfig.LiveConfig liveConfig;
   private final StorageDriver driver;
   private final OriginIoStats ioStats = new OriginIoStats();
 
   private @Nullable O hostedOrigin;
 
-  AbstractOriginHost(
-      OriginConfig originConfig, OriginConfig.LiveConfig liveConfig, StorageDriver driver) {
-    this.originConfig = originConfig;
+  AbstractOriginHost(OriginConfig.LiveConfig liveConfig, StorageDriver driver) {
     this.liveConfig = liveConfig;
     this.driver = driver;
   }
@@ -56,7 +52,7 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
 
   @Override
   public final Future<?> start() {
-    var origin = createOrigin(originConfig, driver);
+    var origin = createOrigin(settings(), driver);
     hostedOrigin = origin;
     origin.startMeter();
     ioStats.setMeter(origin.traffic());
@@ -118,13 +114,11 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
   }
 
   @Override
-  public final void reconfigure(JsonObject config) {
+  public final void reconfigure(OriginConfig config) {
     context.runOnContext(_ -> {
-      liveConfig.setProbeTimeout(OriginConfig.parseCheckTimeout(config));
+      liveConfig.setProbeTimeout(config.checkTimeout());
       if (hostedOrigin != null) {
-        hostedOrigin
-            .healthTracker()
-            .setThresholds(HealthThresholds.parse(config, liveConfig.kind()));
+        hostedOrigin.healthTracker().setThresholds(HealthThresholds.of(config, liveConfig.kind()));
       }
     });
   }

@@ -20,17 +20,14 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
   private final Consumer<OriginState> listener;
 
   FileOriginHost(
-      OriginConfig originConfig,
-      OriginConfig.LiveConfig liveConfig,
-      StorageDriver driver,
-      Consumer<OriginState> listener) {
-    super(originConfig, liveConfig, driver);
+      OriginConfig.LiveConfig liveConfig, StorageDriver driver, Consumer<OriginState> listener) {
+    super(liveConfig, driver);
     this.listener = listener;
   }
 
   @Override
   FileOrigin createOrigin(OriginConfig config, StorageDriver driver) {
-    return new FileOrigin(context, config, liveConfig(), driver, listener);
+    return new FileOrigin(context, createEnvironment(), config, liveConfig(), driver, listener);
   }
 
   @Override

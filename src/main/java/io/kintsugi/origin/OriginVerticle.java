@@ -10,8 +10,8 @@ import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGI
 import static io.kintsugi.contract.origin.OriginHealthContract.FORCE_HEALTH;
 import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.OriginRouter;
-import io.kintsugi.common.ReloadHandler;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
@@ -27,7 +27,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.driver.StorageDriver;
@@ -49,7 +48,6 @@ import io.kintsugi.origin.registry.OriginRestorer;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.kintsugi.origin.registry.RegistryRequestHandler;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -66,7 +64,7 @@ import org.slf4j.LoggerFactory;
 
 /// Entry point of the origin feature. Deploys a child verticle per origin, publishes state changes
 /// and handles placement requests.
-public final class OriginVerticle extends VerticleBase {
+public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
   private static final Logger LOG = LoggerFactory.getLogger(OriginVerticle.class);
 
   /// The longest delay before changes that others made in the catalog take effect.
@@ -88,8 +86,8 @@ public final class OriginVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var originConfig = OriginConfig.parse(config());
+    var env = createEnvironment();
+    var originConfig = settings();
     driverFactory.register(OriginKind.S3, S3DriverFactory.provider(vertx));
     NetworkShareDriverFactory.registerProviders(driverFactory);
     return loadKeyRing(originConfig.keyFile()).compose(keys -> start(env, originConfig, keys));
@@ -101,27 +99,29 @@ public final class OriginVerticle extends VerticleBase {
         new OriginRegistry(
             env,
             vertx,
-            config(),
+            originConfig,
             driverFactory,
             keys,
-            (liveConfig, driver, listener) -> {
+            (config, liveConfig, driver, listener) -> {
               Consumer<OriginState> contextListener =
                   state -> context.runOnContext(_ -> listener.accept(state));
-              return liveConfig.holdsFiles()
-                  ? new FileOriginHost(originConfig, liveConfig, driver, contextListener)
-                  : new ShardOriginHost(
-                      originConfig,
-                      liveConfig,
-                      keys,
-                      driver,
-                      contextListener,
-                      () ->
-                          Objects.requireNonNull(originDirectory)
-                              .confirmOwnership(liveConfig.id()));
+              AbstractOriginHost<?> host =
+                  liveConfig.holdsFiles()
+                      ? new FileOriginHost(liveConfig, driver, contextListener)
+                      : new ShardOriginHost(
+                          liveConfig,
+                          keys,
+                          driver,
+                          contextListener,
+                          () ->
+                              Objects.requireNonNull(originDirectory)
+                                  .confirmOwnership(liveConfig.id()));
+              host.configure(process(), config);
+              return host;
             },
             onStateChanged);
     originRegistry = registry;
-    var directory = new OriginDirectory(env, vertx, config(), keys, registry, onStateChanged);
+    var directory = new OriginDirectory(env, vertx, originConfig, keys, registry, onStateChanged);
     originDirectory = directory;
     return directory
         .start(originConfig.origins())
@@ -136,8 +136,7 @@ public final class OriginVerticle extends VerticleBase {
               new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
           var restorer = new OriginRestorer(env, registry, directory);
-          var recorder =
-              new OriginRecorder(env, registry, restorer, config().getBoolean("journal", false));
+          var recorder = new OriginRecorder(env, registry, restorer, originConfig.journal());
           recorder.start();
           new RegistryRequestHandler(env, registry, directory, preflightCheck, views, recorder)
               .registerHandlers();
@@ -146,22 +145,17 @@ public final class OriginVerticle extends VerticleBase {
           new OriginRelocator(env, registry).start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
-          ReloadHandler.register(
-              env,
-              "origin",
-              json -> {
-                var next = OriginConfig.parse(json);
-                return directory
-                    .reconfigure(
-                        next.origins(),
-                        preflightCheck,
-                        () -> {
-                          registry.reconfigureHosts(json);
-                          pool.reconfigure(next.pool());
-                        })
-                    .onSuccess(_ -> credentialReloader.reopenOutdated())
-                    .onSuccess(_ -> recorder.recordSoon());
-              });
+          onReload(next ->
+              directory
+                  .reconfigure(
+                      next.origins(),
+                      preflightCheck,
+                      () -> {
+                        registry.reconfigureHosts(next);
+                        pool.reconfigure(next.pool());
+                      })
+                  .onSuccess(_ -> credentialReloader.reopenOutdated())
+                  .onSuccess(_ -> recorder.recordSoon()));
           new IdlePacer(env)
               .every(RELOAD_INTERVAL, () -> reload(env, directory, restorer, credentialReloader));
           env.bus()

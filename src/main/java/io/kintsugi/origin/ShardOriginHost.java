@@ -71,13 +71,12 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private @Nullable OriginWatcher watcher;
 
   ShardOriginHost(
-      OriginConfig originConfig,
       OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
       StorageDriver driver,
       Consumer<OriginState> listener,
       Supplier<Future<Void>> confirmOwnership) {
-    super(originConfig, liveConfig, driver);
+    super(liveConfig, driver);
     this.keys = keys;
     this.listener = listener;
     this.confirmOwnership = confirmOwnership;
@@ -85,7 +84,8 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
 
   @Override
   ShardOrigin createOrigin(OriginConfig config, StorageDriver driver) {
-    return new ShardOrigin(context, config, liveConfig(), driver, keys, this::onStateChanged);
+    return new ShardOrigin(
+        context, createEnvironment(), config, liveConfig(), driver, keys, this::onStateChanged);
   }
 
   @Override

@@ -1,21 +1,20 @@
 package io.kintsugi.policy;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import java.time.Duration;
 
 /// Loads the policies and registers the [PolicyContract] handlers.
-public final class PolicyVerticle extends VerticleBase {
+public final class PolicyVerticle extends FeatureVerticle<FeatureVerticle.NoSettings> {
   /// Compensates for lost events from other nodes.
   private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(5);
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
+    var env = createEnvironment();
     var manager = new PolicyManager(env);
     return manager
         .load()

@@ -1,10 +1,15 @@
 package io.kintsugi.rest;
 
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.FeatureVerticle;
+import io.kintsugi.config.S3ProtocolConfig;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.rest.analytics.AggregateResource;
 import io.kintsugi.rest.analytics.CompletionResource;
@@ -59,15 +64,15 @@ import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.TrustedProxies;
+import io.kintsugi.web.auth.ApiSettings;
 import io.kintsugi.web.auth.AuditRecorder;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
-import io.vertx.core.json.JsonArray;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.openapi.router.RouterBuilder;
 import java.util.ArrayList;
@@ -77,41 +82,58 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Serves the REST API and the dashboard.
-public final class RestVerticle extends VerticleBase {
+public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
+  /// The settings of the REST API.
+  ///
+  /// @param s3 what clients are told about the S3 gateway
+  /// @param declaredUsers the policies of the users that the node's configuration declares, by user
+  /// @param declaredKeys the access keys of those users
+  public record Settings(
+      @JsonUnwrapped ApiSettings api,
+      boolean analyticsOnly,
+      S3ProtocolConfig s3,
+      Map<String, List<String>> declaredUsers,
+      List<String> declaredKeys,
+      @JsonUnwrapped Tuning tuning) {}
+
+  /// The settings that only `verticles.json` changes.
+  ///
+  /// @param blockBudgetBytes the memory for block requests per instance; null for an equal share
+  public record Tuning(EventGateway.Settings events, @Nullable Long blockBudgetBytes) {
+    public static final Tuning DEFAULT =
+        new Tuning(/* events= */ EventGateway.Settings.DEFAULT, /* blockBudgetBytes= */ null);
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
-  private static final int DEFAULT_PORT = 9_000;
 
   /// Fits two keys of 1,024 bytes that are escaped completely, or a share link to one.
   private static final int MAX_REQUEST_LINE_BYTES = 12 * 1_024;
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var version = config().getString("version", "unknown");
-    var hosts =
-        config().getJsonArray("hosts", JsonArray.of("127.0.0.1", "::1")).stream()
-            .map(String.class::cast)
-            .toList();
+    var env = createEnvironment();
+    var hosts = settings().api().listener().hosts();
     return ApiContract.load(vertx)
         .compose(contract -> {
           var pages = new StaticPageResource(contract);
-          var routes = routes(env, version, pages);
-          if (config().getBoolean("analyticsOnly", false)) {
+          var routes = routes(env, pages);
+          if (settings().analyticsOnly()) {
             routes = restrictToAnalytics(env, routes);
           }
-          return listen(env, hosts, version, contract, routes);
+          return listen(env, hosts, contract, routes);
         })
         .onSuccess(port -> LOG.info("REST API listening: port={} hosts={}", port, hosts));
   }
 
-  private List<RestRoute> routes(RuntimeEnvironment env, String version, StaticPageResource pages) {
+  private List<RestRoute> routes(RuntimeEnvironment env, StaticPageResource pages) {
     var routes = new ArrayList<RestRoute>();
     routes.addAll(new SystemResource(env).routes());
-    var health = new HealthResource(env, version);
+    var health = new HealthResource(env, BuildVersion.TEXT);
     routes.addAll(health.routes());
     routes.addAll(new ScanResource(env).routes());
     routes.addAll(new HealResource(env).routes());
@@ -145,8 +167,11 @@ public final class RestVerticle extends VerticleBase {
     routes.addAll(new NodeResource(env).routes());
     routes.addAll(new ClusterResource(env).routes());
     routes.addAll(new CatalogResource(env).routes());
-    routes.addAll(new AccessResource(env, config()).routes());
-    routes.addAll(new S3EndpointResource(HttpServerRegistry.of(vertx), config()).routes());
+    routes.addAll(
+        new AccessResource(env, settings().declaredUsers(), settings().declaredKeys()).routes());
+    var proxies = new TrustedProxies(settings().api().listener().trustedProxies(), false);
+    routes.addAll(
+        new S3EndpointResource(HttpServerRegistry.of(vertx), proxies, settings().s3()).routes());
     routes.addAll(new IdentityResource(env).routes());
     routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());
@@ -185,12 +210,9 @@ public final class RestVerticle extends VerticleBase {
   }
 
   private Future<Integer> listen(
-      RuntimeEnvironment env,
-      List<String> hosts,
-      String version,
-      ApiContract contract,
-      List<RestRoute> resources) {
-    var authenticator = new TokenAuthenticator(env, config());
+      RuntimeEnvironment env, List<String> hosts, ApiContract contract, List<RestRoute> resources) {
+    var listener = settings().api().listener();
+    var authenticator = new TokenAuthenticator(env, settings().api());
     var accessControl =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "rest"), contract.operations());
@@ -203,12 +225,12 @@ public final class RestVerticle extends VerticleBase {
         ConnectionLimiter.monitored(
             env,
             options.getHttp1Config(),
-            ListenerShare.REST.limits(config(), context.getInstanceCount()));
+            ListenerShare.REST.limits(listener, context.getInstanceCount()));
     GatewayMemoryLimiter.SHARED.registerMeters(ProcessMeters.registry(vertx));
     var pipeline = new RestRequestPipeline(env, accessControl, connections);
-    var events = new EventGateway(vertx, env, authenticator, config());
+    var events = new EventGateway(vertx, env, authenticator, settings().tuning().events());
     var routes = new ArrayList<>(resources);
-    var sessions = new SessionResource(authenticator, version);
+    var sessions = new SessionResource(authenticator, BuildVersion.TEXT);
     routes.addAll(sessions.routes());
     routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
     routes.addAll(new CallerRightsResource(env, authenticator.proxies()).routes());
@@ -220,7 +242,7 @@ public final class RestVerticle extends VerticleBase {
     return new HttpListeners(
             vertx, options, hosts, "--http-port", router, pipeline::onInvalidRequest)
         .limitedBy(connections)
-        .listen("rest", config().getInteger("port", DEFAULT_PORT));
+        .listen("rest", listener.port());
   }
 
   /// Builds the router from the OpenAPI contract.
@@ -235,7 +257,9 @@ public final class RestVerticle extends VerticleBase {
     long shareBytes = MemoryBudgets.PROCESS.blockRequestBytes() / context.getInstanceCount();
     var memoryLimiter =
         new BlockMemoryLimiter(
-            env, config().getLong("blockBudgetBytes", shareBytes), pipeline::rejectBeforeBody);
+            env,
+            requireNonNullElse(settings().tuning().blockBudgetBytes(), shareBytes),
+            pipeline::rejectBeforeBody);
     var builder =
         RouterBuilder.create(vertx, contract.routing())
             .rootHandler(pipeline::onRequestStart)

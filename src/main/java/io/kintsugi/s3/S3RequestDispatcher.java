@@ -45,11 +45,13 @@ import io.kintsugi.s3.notification.NotificationHandlers;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.S3OperationParser;
+import io.kintsugi.s3.protocol.S3Region;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import io.kintsugi.s3.protocol.VirtualHosts;
 import io.kintsugi.s3.sts.StsHandler;
 import io.kintsugi.web.GatewayMemoryLimiter;
 import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.TrustedProxies;
 import io.kintsugi.web.UploadBuffering;
 import io.kintsugi.web.auth.FailedLoginThrottle;
 import io.kintsugi.web.connection.ConnectionLimiter;
@@ -63,7 +65,9 @@ import org.jspecify.annotations.Nullable;
 /// Authenticates S3 requests, parses and authorizes their operation and routes them to a handler.
 final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final RuntimeEnvironment env;
-  private final S3GatewayConfig config;
+  private final S3GatewaySettings settings;
+  private final S3Region region;
+  private final TrustedProxies proxies;
   private final S3Authenticator authenticator;
   private final BucketDocumentCache documents;
   private final S3RequestMetrics metrics;
@@ -98,14 +102,22 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       Vertx vertx,
       ConnectionLimiter connections,
       RuntimeEnvironment env,
-      S3GatewayConfig config,
+      S3GatewaySettings settings,
       S3KeyResolver keys,
       BucketDocumentCache documents) {
     this.env = env;
-    this.config = config;
+    this.settings = settings;
+    region = new S3Region(settings.protocol().region());
+    proxies =
+        new TrustedProxies(
+            settings.listener().trustedProxies(), settings.protocol().behindTlsProxy());
     authenticator =
         new S3Authenticator(
-            keys, new FailedLoginThrottle(env), env.clock(), config.region(), config.signatureV2());
+            keys,
+            new FailedLoginThrottle(env),
+            env.clock(),
+            region,
+            settings.protocol().signatureV2());
     this.documents = documents;
     metrics = new S3RequestMetrics(ProcessMeters.registry(vertx));
     errorLog = new S3ErrorLog(env);
@@ -113,7 +125,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     accessControl = new S3AccessControl(env, documents, federatedBuckets::contains);
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
     objectAclHandlers = new ObjectAclHandlers(env, new ShardedObjectSource(env));
-    bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
+    bucketHandlers = new BucketHandlers(env, region, federatedBuckets);
     lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
     encryptionHandlers = new BucketEncryptionHandlers(env, documents);
@@ -122,7 +134,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     listHandlers = new ListHandlers(env, new ShardedObjectSource(env));
     getHandlers = new GetHandlers(env, new ShardedObjectSource(env));
     putHandlers = new PutHandlers(env);
-    var keepAlive = new KeepAliveResponse(env, Duration.ofMillis(config.keepAliveMillis()));
+    var keepAlive = new KeepAliveResponse(env, Duration.ofMillis(settings.keepAliveMillis()));
     copyHandlers = new CopyHandlers(env, keepAlive);
     deleteHandlers = new DeleteHandlers(env);
     multipartHandlers = new MultipartHandlers(env, keepAlive);
@@ -131,17 +143,19 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     treeHandlers =
         new TreeHandlers(
             env,
-            config.region(),
+            region,
             treeWriteHandlers,
             treeCopyHandlers,
             new TreeMultipartHandlers(
                 env, treeCopyHandlers, putHandlers, multipartHandlers, keepAlive));
     probeHandlers = new HealthProbeHandlers(env);
-    corsFilter = new CorsFilter(documents, config.corsOrigins(), config.usesDevelopmentSecret());
+    corsFilter =
+        new CorsFilter(
+            documents, settings.protocol().corsOrigins(), settings.usesDevelopmentSecret());
     corsHandlers = new CorsHandlers(env, documents);
     notificationHandlers = new NotificationHandlers(env, this::authorizeAgain);
     formUploads =
-        new FormUploadHandler(vertx, env.clock(), config.spoolDirectory(), authenticator, this);
+        new FormUploadHandler(vertx, env.clock(), settings.spoolDirectory(), authenticator, this);
     this.connections = connections;
     sts = new StsHandler(env, authenticator);
   }
@@ -156,11 +170,11 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
         new S3Exchange(
             env,
             request,
-            config.proxies().clientOf(request),
+            proxies.clientOf(request),
             idleTracker,
             metrics,
             errorLog,
-            Duration.ofMillis(config.idleMillis()));
+            Duration.ofMillis(settings.listener().idleMillis()));
     try {
       dispatch(exchange).onFailure(connections::onRequestFailed).onFailure(exchange::fail);
     } catch (RuntimeException e) {
@@ -170,12 +184,12 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
 
   private Future<Void> dispatch(S3Exchange exchange) {
     var request = exchange.request();
-    if (config.usesDevelopmentSecret()) {
-      LocalAccessPolicy.rejectUntrustedHost(request, config.domain());
+    if (settings.usesDevelopmentSecret()) {
+      LocalAccessPolicy.rejectUntrustedHost(request, settings.protocol().domain());
     }
     var head =
         S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
-    var hostBucket = VirtualHosts.hostBucket(head, config.domain());
+    var hostBucket = VirtualHosts.hostBucket(head, settings.protocol().domain());
     var probe = HealthProbeHandlers.parse(head, hostBucket);
     if (probe != null) {
       return UnauthorizedBody.holdDuring(exchange, probeHandlers.handle(exchange, probe));
@@ -208,8 +222,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
               .onFailure(_ -> {
                 // SDKs look up the region of a bucket with an anonymous HeadBucket.
                 if (operation instanceof S3Operation.HeadBucket) {
-                  exchange.addResponseHeader(
-                      BucketHandlers.REGION_HEADER, config.region().reportedTo(head));
+                  exchange.addResponseHeader(BucketHandlers.REGION_HEADER, region.reportedTo(head));
                 }
               })
               .compose(

@@ -1,8 +1,8 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.CorsContract;
 import io.kintsugi.contract.ImportContract;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.s3.bucket.BucketDocumentCache;
@@ -13,19 +13,17 @@ import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
 import io.vertx.core.ThreadingModel;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Runs the HTTP server of the S3 gateway, configured by [S3GatewayConfig]. All instances share one
-/// port.
-public final class S3Verticle extends VerticleBase {
+/// Runs the HTTP server of the S3 gateway. All instances share one port.
+public final class S3Verticle extends FeatureVerticle<S3GatewaySettings> {
   private static final Logger LOG = LoggerFactory.getLogger(S3Verticle.class);
 
   private static final int RECEIVE_BYTES = 128 * 1024;
@@ -40,14 +38,15 @@ public final class S3Verticle extends VerticleBase {
       throw new IllegalArgumentException(
           "The S3 gateway works on its connections directly. Set its threadingModel to EVENT_LOOP.");
     }
-    var config = S3GatewayConfig.parse(config());
-    return loadSecret(config)
-        .compose(secret -> listen(config, secret))
-        .onSuccess(port -> LOG.info("S3 gateway listening port={} hosts={}", port, config.hosts()));
+    var hosts = settings().listener().hosts();
+    return loadKey(settings())
+        .compose(this::listen)
+        .onSuccess(port -> LOG.info("S3 gateway listening port={} hosts={}", port, hosts));
   }
 
-  private Future<Integer> listen(S3GatewayConfig config, String secret) {
-    var env = VertxEnvironment.of(vertx, config());
+  private Future<Integer> listen(Optional<S3Credentials> configuredKey) {
+    var listener = settings().listener();
+    var env = createEnvironment();
     env.bus()
         .handle(
             ImportContract.TRANSLATE_SETTING,
@@ -56,52 +55,43 @@ public final class S3Verticle extends VerticleBase {
         .handle(CorsContract.ENCODE_CORS, rules -> env.compute(() -> CorsConverter.encode(rules)));
     env.bus()
         .handle(CorsContract.DECODE_CORS, text -> env.compute(() -> CorsConverter.decode(text)));
-    var configuredKey =
-        config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
+    var keys = new S3KeyResolver(env, configuredKey.orElse(null));
+    onReload(next -> loadKey(next).onSuccess(key -> keys.setConfiguredKey(key.orElse(null))));
     var connections =
-        ConnectionLimiter.reported(env, options().getHttp1Config(), connectionLimits(config));
+        ConnectionLimiter.reported(
+            env,
+            options().getHttp1Config(),
+            ListenerShare.S3.limits(listener, context.getInstanceCount()));
     var dispatcher =
         new S3RequestDispatcher(
-            vertx,
-            connections,
-            env,
-            config,
-            new S3KeyResolver(env, configuredKey),
-            new BucketDocumentCache(env));
+            vertx, connections, env, settings(), keys, new BucketDocumentCache(env));
     return new HttpListeners(
             vertx,
             options(),
-            config.hosts(),
+            listener.hosts(),
             "--s3-port",
             dispatcher::onRequest,
             HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
         .limitedBy(connections)
-        .listen("s3", config.port());
+        .listen("s3", listener.port());
   }
 
-  private ConnectionLimiter.Limits connectionLimits(S3GatewayConfig config) {
-    return ListenerShare.S3.limits(
-        config.maxConnections(),
-        config.requestMemoryBytes(),
-        Duration.ofMillis(config.idleMillis()),
-        context.getInstanceCount());
-  }
-
-  private Future<String> loadSecret(S3GatewayConfig config) {
-    var file = config.secretFile();
-    var inlineSecret = config.secretKey();
+  private Future<Optional<S3Credentials>> loadKey(S3GatewaySettings settings) {
+    var file = settings.secretFile();
     return file == null
-        ? Future.succeededFuture(inlineSecret == null ? "" : inlineSecret)
+        ? Future.succeededFuture(
+            Optional.ofNullable(settings.secretKey())
+                .map(secret -> new S3Credentials(settings.accessKey(), secret.reveal())))
         : vertx
             .fileSystem()
-            .readFile(file)
+            .readFile(file.toString())
             .map(bytes -> bytes.toString(StandardCharsets.UTF_8).strip())
             .map(secret -> {
               if (secret.isEmpty()) {
                 throw new IllegalArgumentException(
                     "The S3 secret file " + file + " is empty. Write a secret key to it.");
               }
-              return secret;
+              return Optional.of(new S3Credentials(settings.accessKey(), secret));
             });
   }
 

@@ -1,21 +1,19 @@
 package io.kintsugi.scan;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
-import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
 
 /// Starts the scan service: its coordinator, request handler and verifier of external changes. One
 /// node runs it at a time; shards are verified on the nodes that own them.
-public final class ScanVerticle extends VerticleBase {
+public final class ScanVerticle extends FeatureVerticle<FeatureVerticle.NoSettings> {
   private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
-    runner =
-        new SingletonRunner(VertxEnvironment.of(vertx, config()), "scan", ScanVerticle::startScans);
+    runner = new SingletonRunner(createEnvironment(), "scan", ScanVerticle::startScans);
     return runner.start();
   }
 

@@ -1,7 +1,5 @@
 package io.kintsugi.sql;
 
-import static java.util.Objects.requireNonNull;
-
 import io.kintsugi.contract.DatabaseContract;
 import io.kintsugi.contract.DatabaseContract.DatabaseDamaged;
 import io.kintsugi.core.FailureCode;
@@ -11,7 +9,6 @@ import io.kintsugi.core.bus.VertxMessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxException;
-import io.vertx.core.json.JsonObject;
 import io.vertx.pgclient.PgException;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.Row;
@@ -19,8 +16,6 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import io.vertx.sqlclient.Tuple;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
@@ -46,16 +41,17 @@ public final class FeatureDatabase {
   }
 
   /// Creates and migrates the schema, then opens the pool. The caller must close the result.
-  ///
-  /// @param config the verticle's configuration, with `postgres` (a URI) or `postgresFile`
   public static Future<FeatureDatabase> open(
-      Vertx vertx, JsonObject config, String schema, int poolSize) {
+      Vertx vertx, PgConnectionConfig address, String schema, int poolSize) {
     return vertx
-        .executeBlocking(() -> migrate(config, schema))
-        .map(address ->
+        .executeBlocking(() -> {
+          SchemaMigrator.migrateSchema(address, schema);
+          return true;
+        })
+        .map(_ ->
             new FeatureDatabase(
                 new VertxMessageBus(vertx),
-                new PgPoolFactory(vertx, requireNonNull(address))
+                new PgPoolFactory(vertx, address)
                     .withoutStatementCache()
                     .open(
                         schema,
@@ -63,18 +59,6 @@ public final class FeatureDatabase {
                         Map.of("search_path", schema),
                         READ_TIMEOUT,
                         SqlConnection::close)));
-  }
-
-  private static PgConnectionConfig migrate(JsonObject config, String schema) throws IOException {
-    var file = config.getString("postgresFile");
-    var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
-    if (uri == null) {
-      throw new IllegalArgumentException(
-          "Cannot open schema " + schema + ": set 'postgres' or 'postgresFile'");
-    }
-    var address = PgConnectionConfig.parse(uri);
-    SchemaMigrator.migrateSchema(address, schema);
-    return address;
   }
 
   /// Runs one statement. Fails with UNAVAILABLE if the database cannot be reached.

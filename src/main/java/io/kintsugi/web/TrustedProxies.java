@@ -4,8 +4,6 @@ import io.kintsugi.authorization.AddressRange;
 import io.netty.util.NetUtil;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import io.vertx.core.net.SocketAddress;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -39,15 +37,6 @@ public final class TrustedProxies {
   public TrustedProxies(List<String> ranges, boolean assumesTls) {
     this.ranges = ranges.stream().map(AddressRange::parse).toList();
     this.assumesTls = assumesTls;
-  }
-
-  /// Reads `trustedProxies` and `behindTlsProxy` from the configuration of a gateway.
-  public static TrustedProxies fromConfig(JsonObject config) {
-    return new TrustedProxies(
-        config.getJsonArray("trustedProxies", new JsonArray()).stream()
-            .map(String.class::cast)
-            .toList(),
-        config.getBoolean("behindTlsProxy", false));
   }
 
   public RequestClient clientOf(HttpServerRequest request) {

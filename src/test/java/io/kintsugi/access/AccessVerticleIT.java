@@ -15,12 +15,12 @@ import io.kintsugi.authorization.BucketAccessRules;
 import io.kintsugi.authorization.S3Action;
 import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.common.Digests;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
-import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
@@ -62,14 +62,14 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Secret;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -104,6 +104,7 @@ class AccessVerticleIT {
       client.create(() -> new CatalogFenceStub(client.env().bus()));
   private PgConnectionConfig database = TestPostgres.freshCatalog();
   private String deployment = "";
+  private FeatureVerticle<AccessVerticle.Settings> verticle;
   private Path data = Path.of("");
 
   @BeforeEach
@@ -671,15 +672,8 @@ class AccessVerticleIT {
   }
 
   private void deploy() {
-    var config =
-        new JsonObject()
-            .put("postgres", database.revealUri())
-            .put("keyFile", data.resolve("key").toString())
-            .put("adminToken", CONFIGURED_TOKEN);
-    deployment =
-        vertx
-            .deployVerticle(new AccessVerticle(), new DeploymentOptions().setConfig(config))
-            .await();
+    verticle = new AccessVerticle().configure(TestVerticles.PROCESS, settings(CONFIGURED_TOKEN));
+    deployment = vertx.deployVerticle(verticle).await();
   }
 
   private void restart() {
@@ -688,11 +682,12 @@ class AccessVerticleIT {
   }
 
   private void configureToken(@Nullable String token) {
-    client
-        .env()
-        .bus()
-        .publish(
-            AccessContract.CONFIGURATION_RELOADED, new ConfiguredCredentials(token, null, null));
+    verticle.reload(settings(token)).await();
+  }
+
+  private AccessVerticle.Settings settings(@Nullable String token) {
+    var secret = token == null ? null : new Secret(token);
+    return new AccessVerticle.Settings(database, data.resolve("key"), true, false, secret, null);
   }
 
   private InitialCredentials createInitial() {

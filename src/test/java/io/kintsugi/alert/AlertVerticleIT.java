@@ -44,6 +44,7 @@ import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -166,14 +167,15 @@ class AlertVerticleIT {
             database.database(),
             database.user(),
             database.password());
-    var config =
-        new JsonObject()
-            .put("node", node)
-            .put("postgres", address.revealUri())
-            .put("keyFile", directory.resolve("key").toString())
-            .put("cacheFile", directory.resolve(node + "-channels").toString())
-            .put("evaluationMillis", evaluationInterval.toMillis());
-    return vertx.deployVerticle(new AlertVerticle(), options.setConfig(config)).await();
+    var settings =
+        TestVerticles.override(
+            new AlertVerticle.Settings(
+                address, directory.resolve("key"), directory.resolve(node + "-channels")),
+            JsonObject.of("evaluationMillis", evaluationInterval.toMillis()));
+    return vertx
+        .deployVerticle(
+            new AlertVerticle().configure(TestVerticles.process(node), settings), options)
+        .await();
   }
 
   private void updateRule(String json) {

@@ -60,10 +60,9 @@ import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.ProcessMeters;
-import io.kintsugi.metrics.MetricsVerticle;
 import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -126,7 +125,7 @@ class DegradedStatusAlertTest {
     // A slow first response would make the metrics verticle back off.
     var _ = survey();
     var config = new JsonObject().put("pollMillis", 20).put("sampleMillis", 50);
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
     eventually(() -> assertThat(survey().status()).isEqualTo(RunState.RUNNING));
     eventually(() -> assertThat(observe().resources()).containsKeys("origin", "channel"));
     assertThat(firing()).isEmpty();

@@ -21,11 +21,9 @@ import io.kintsugi.proto.AnalyticsProto.AnalyticsResponse;
 import io.kintsugi.proto.AnalyticsProto.InsertRequest;
 import io.kintsugi.proto.AnalyticsProto.InsertResponse;
 import io.kintsugi.proto.AnalyticsProto.RemoteWriteRequest;
-import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
-import io.kintsugi.rest.RestVerticle;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
@@ -72,15 +70,14 @@ class AnalyticsControlVerticleTest {
   @BeforeAll
   static void start() {
     vertx = Vertx.vertx();
-    vertx.deployVerticle(new MemberVerticle()).await();
-    vertx.deployVerticle(new AnalyticsControlVerticle()).await();
-    var config = JsonObject.of("directory", directory.toString());
     vertx
-        .deployVerticle(new AnalyticsWorkerVerticle(), new DeploymentOptions().setConfig(config))
+        .deployVerticle(
+            new MemberVerticle()
+                .configure(TestVerticles.PROCESS, new MemberVerticle.Settings(directory, null)))
         .await();
-    vertx
-        .deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(RestFixture.ANY_PORT))
-        .await();
+    vertx.deployVerticle(TestVerticles.control("node-1", null)).await();
+    vertx.deployVerticle(TestVerticles.worker("node-1", directory, new JsonObject())).await();
+    vertx.deployVerticle(TestVerticles.rest(new JsonObject())).await();
     port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("rest"));
     client = new RestTestClient(port);
     await()
@@ -293,7 +290,7 @@ class AnalyticsControlVerticleTest {
   @Test
   void workerCancelsQueriesThatWereAbandoned() {
     post("/metrics", "{'key':'abandoned','value':1}");
-    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     var filter = SampleFilter.of("abandoned", 0, Long.MAX_VALUE, Map.of());
     var query = new AggregateQuery(filter, List.of(), 0, 0, false);
     var abandoned =

@@ -20,7 +20,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -53,11 +53,7 @@ class AnalyticsWorkerVerticleTest {
   @BeforeEach
   void startControl() {
     vertx = cluster.addNode("control");
-    var config =
-        JsonObject.of("node", "control", "founderFile", directory.resolve("founder").toString());
-    vertx
-        .deployVerticle(new AnalyticsControlVerticle(), new DeploymentOptions().setConfig(config))
-        .await();
+    vertx.deployVerticle(TestVerticles.control("control", directory.resolve("founder"))).await();
     client = TestBusClient.deploy(vertx);
   }
 
@@ -67,9 +63,7 @@ class AnalyticsWorkerVerticleTest {
   }
 
   private String deployWorker(Vertx node, String id, JsonObject config) {
-    config.put("node", "worker-" + id).put("directory", directory.resolve(id).toString());
-    return node.deployVerticle(
-            new AnalyticsWorkerVerticle(), new DeploymentOptions().setConfig(config))
+    return node.deployVerticle(TestVerticles.worker("worker-" + id, directory.resolve(id), config))
         .await();
   }
 
@@ -164,7 +158,7 @@ class AnalyticsWorkerVerticleTest {
 
     // Nothing was deleted while the policy was unreadable. Its period covers every resolution.
     var policy = new RetentionPolicy(1, List.of(), 1_000, 1_000, 1_000, 1_000, null);
-    VertxEnvironment.of(node, new JsonObject())
+    VertxEnvironment.of(node, TestVerticles.PROCESS)
         .bus()
         .handle(RetentionContract.GET_RETENTION_POLICY, _ -> Future.succeededFuture(policy));
     awaitCount(0);
@@ -175,8 +169,7 @@ class AnalyticsWorkerVerticleTest {
   void singleWorkerRepairsDamagedFiles() throws IOException {
     var node = Vertx.vertx();
     try {
-      var options = new DeploymentOptions().setConfig(JsonObject.of("node", "worker-1"));
-      node.deployVerticle(new AnalyticsControlVerticle(), options).await();
+      node.deployVerticle(TestVerticles.control("worker-1", null)).await();
       client = TestBusClient.deploy(node);
       var config = JsonObject.of("reopenDelayMillis", 0);
       var deployment = deployWorker(node, "1", config);

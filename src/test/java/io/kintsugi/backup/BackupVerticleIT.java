@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.analytics.AnalyticsControlVerticle;
-import io.kintsugi.analytics.AnalyticsWorkerVerticle;
 import io.kintsugi.catalog.CatalogFenceStub;
 import io.kintsugi.contract.BackupContract;
 import io.kintsugi.contract.BackupContract.BackupSummary;
@@ -29,7 +27,7 @@ import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.SchemaMigrator;
 import io.kintsugi.sql.TestPostgres;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -74,12 +72,8 @@ class BackupVerticleIT {
         INSERT INTO origin_secret VALUES ('lost', 'old'), ('rotated', 'old'), ('removed', 'old');
         """);
     writeNewKey();
-    Files.writeString(data.resolve("uri"), database.revealUri());
-    var config =
-        new JsonObject()
-            .put("postgresFile", data.resolve("uri").toString())
-            .put("keyFile", data.resolve("key").toString());
-    vertx.deployVerticle(new BackupVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var settings = new BackupVerticle.Settings(database, data.resolve("key"));
+    vertx.deployVerticle(new BackupVerticle().configure(TestVerticles.PROCESS, settings)).await();
   }
 
   @AfterEach
@@ -364,13 +358,11 @@ class BackupVerticleIT {
   }
 
   private List<String> startAnalytics(String directory) {
-    var options =
-        new DeploymentOptions()
-            .setConfig(JsonObject.of("directory", data.resolve(directory).toString()));
+    var verticle = TestVerticles.worker("node-1", data.resolve(directory), new JsonObject());
     var deployments =
         List.of(
-            vertx.deployVerticle(new AnalyticsControlVerticle()).await(),
-            vertx.deployVerticle(new AnalyticsWorkerVerticle(), options).await());
+            vertx.deployVerticle(TestVerticles.control("node-1", null)).await(),
+            vertx.deployVerticle(verticle).await());
     await()
         .atMost(Duration.ofMinutes(1))
         .until(() ->

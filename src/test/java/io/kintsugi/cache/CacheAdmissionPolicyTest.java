@@ -2,7 +2,7 @@ package io.kintsugi.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.cache.CacheConfig.Mode;
+import io.kintsugi.cache.CacheSettings.Mode;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 class CacheAdmissionPolicyTest {
   private static final long PLENTY = 1L << 40;
 
-  private static CacheConfig config(Mode mode, long limitBytes) {
-    return new CacheConfig(Path.of("cache"), mode, limitBytes);
+  private static CacheSettings config(Mode mode, long limitBytes) {
+    return new CacheSettings(Path.of("cache"), mode, limitBytes);
   }
 
   @Test

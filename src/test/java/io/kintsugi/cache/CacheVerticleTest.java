@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.CacheView;
@@ -12,21 +13,19 @@ import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
-import io.kintsugi.contract.ConfigContract;
-import io.kintsugi.contract.ConfigContract.Reconfigure;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.ServiceProblem;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -55,6 +54,7 @@ class CacheVerticleTest {
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient caller = TestBusClient.deploy(vertx);
   private String deployment = "";
+  private FeatureVerticle<CacheSettings> verticle;
 
   @BeforeEach
   void setUp() {
@@ -67,15 +67,13 @@ class CacheVerticleTest {
   }
 
   private void start(String mode) {
-    var config =
-        new JsonObject()
-            .put("directory", directory.resolve("cache").toString())
-            .put("cacheMode", mode)
-            .put("limitBytes", LIMIT_BYTES);
-    deployment =
-        vertx
-            .deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(config))
-            .await();
+    var settings =
+        new CacheSettings(
+            directory.resolve("cache"),
+            LabeledEnum.parse(CacheSettings.Mode.class, mode),
+            LIMIT_BYTES);
+    verticle = new CacheVerticle().configure(TestVerticles.PROCESS, settings);
+    deployment = vertx.deployVerticle(verticle).await();
   }
 
   private void restart() {
@@ -333,13 +331,9 @@ class CacheVerticleTest {
   void reloadShrinksTheCache() {
     store(0, content(0, 400_000));
     store(1, content(1, 400_000));
-    var config =
-        new JsonObject()
-            .put("directory", directory.resolve("cache").toString())
-            .put("limitBytes", 500_000);
-    var request = new Reconfigure(config.encode());
-    caller.runOnContext(
-        () -> caller.env().bus().request(ConfigContract.RECONFIGURE.at("cache"), request));
+    verticle
+        .reload(new CacheSettings(directory.resolve("cache"), CacheSettings.Mode.REMOTE, 500_000))
+        .await();
     assertThat(file(0)).doesNotExist();
     assertThat(read(1, 0, 10)).hasSize(10);
   }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -27,7 +28,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -88,18 +89,27 @@ public final class CatalogFixture implements AutoCloseable {
 
   CatalogFixture(PgConnectionConfig address, JsonObject config) {
     this.address = address;
-    var fullConfig =
-        new JsonObject()
-            .put("postgres", uri())
-            .put("originCount", 8)
-            .put("leaseMillis", LEASE_MILLIS)
-            .put("singletonLeaseMillis", LEASE_MILLIS)
-            // Background transactions would disturb tests that watch commits or transaction ids.
-            .put("counterPauseMillis", Duration.ofHours(1).toMillis())
-            .mergeIn(config);
+    // Background transactions would disturb tests that watch commits or transaction ids.
+    long counterPauseMillis = Duration.ofHours(1).toMillis();
+    var tuning =
+        new CatalogVerticle.Tuning(8, LEASE_MILLIS, LEASE_MILLIS, 60_000, counterPauseMillis);
+    var settings =
+        new CatalogVerticle.Settings(
+            address,
+            /* embedded= */ false,
+            /* damage= */ null,
+            /* journal= */ false,
+            /* originCount= */ 8,
+            PlacementStrategy.ROUND_ROBIN,
+            /* graceMillis= */ 300_000,
+            /* orphanGraceMillis= */ 86_400_000,
+            /* maxLockRetentionMillis= */ 0,
+            tuning);
     await(
-        vertx.deployVerticle(new CatalogVerticle(), new DeploymentOptions().setConfig(fullConfig)));
-    bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+        vertx.deployVerticle(
+            new CatalogVerticle()
+                .configure(TestVerticles.PROCESS, TestVerticles.override(settings, config))));
+    bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     bus.handle(
         OriginContract.LIST_ORIGINS,
         _ ->

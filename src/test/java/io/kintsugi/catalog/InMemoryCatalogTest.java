@@ -3,15 +3,15 @@ package io.kintsugi.catalog;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.testing.InMemoryCatalog;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 
 /// Runs the conformance suite against the fake catalog.
 class InMemoryCatalogTest extends CatalogConformance {
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
 
   @BeforeAll
   void setUp() {

@@ -3,7 +3,6 @@ package io.kintsugi.federation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.cache.CacheVerticle;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.GetCache;
@@ -39,7 +38,7 @@ import io.kintsugi.federation.maintenance.ReplicaVerifier;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreeRegistry;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -101,12 +100,8 @@ class FederationVerticleTest {
   private void createTree(ConflictPolicy conflicts, Source... sources) {
     vertx
         .deployVerticle(
-            new FederationVerticle(),
-            new DeploymentOptions()
-                .setConfig(
-                    new JsonObject()
-                        .put("hashBytesPerSecond", 0L)
-                        .put("stallTimeoutMillis", 2_000L)))
+            TestVerticles.federation(
+                new JsonObject().put("hashBytesPerSecond", 0L).put("stallTimeoutMillis", 2_000L)))
         .await();
     request(TreeContract.PUT_TREE, new PutTree("b-1", List.of(sources), conflicts, null));
   }
@@ -642,8 +637,7 @@ class FederationVerticleTest {
   @Test
   @DisplayName("B7: cached metadata and content are served during an outage")
   void servesFromCacheDuringOutage(@TempDir Path directory) {
-    var cache = new JsonObject().put("directory", directory.toString()).put("cacheMode", "all");
-    vertx.deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(cache)).await();
+    vertx.deployVerticle(TestVerticles.cacheOfEverything(directory)).await();
     var bytes = random(5, 300_000);
     var a = addOrigin("a");
     a.put("dir/k", bytes, FakeFileOrigins.AT);

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.cache.CacheVerticle;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.TreeContract;
@@ -25,7 +24,7 @@ import io.kintsugi.core.stream.BusStreamSource;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -96,9 +95,7 @@ class SlowTreeTransferTest {
             budgetBytes,
             "spoolDirectory",
             directory.resolve("spool").toString());
-    vertx
-        .deployVerticle(new FederationVerticle(), new DeploymentOptions().setConfig(config))
-        .await();
+    vertx.deployVerticle(TestVerticles.federation(config)).await();
     var sources = List.of(new Source("a", "", 10), new Source("b", "", 20));
     caller.request(
         TreeContract.PUT_TREE,
@@ -199,9 +196,7 @@ class SlowTreeTransferTest {
 
   @Test
   void interruptedDownloadFillsTheCacheWhichServesStalledClients() {
-    var cache =
-        JsonObject.of("directory", directory.resolve("cache").toString(), "cacheMode", "all");
-    vertx.deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(cache)).await();
+    vertx.deployVerticle(TestVerticles.cacheOfEverything(directory.resolve("cache"))).await();
     store("a", content);
     deploy(BUDGET_BYTES);
     assertAllReceive(openStalled(0), content);

@@ -19,7 +19,7 @@ import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -57,7 +57,7 @@ public abstract class TreeMaintenanceFixture {
 
     @Override
     public Future<?> start() {
-      var environment = VertxEnvironment.of(vertx, new JsonObject());
+      var environment = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.complete(environment);
       files.complete(new FakeFileOrigins(environment));
       maintenance.complete(new FakeTreeMaintenance(environment, files.join()));
@@ -95,12 +95,10 @@ public abstract class TreeMaintenanceFixture {
     deploymentId =
         vertx
             .deployVerticle(
-                new FederationVerticle(),
-                new DeploymentOptions()
-                    .setConfig(
-                        new JsonObject()
-                            .put("hashBytesPerSecond", 0L)
-                            .put("maintenanceTickMillis", 20L)))
+                TestVerticles.federation(
+                    new JsonObject()
+                        .put("hashBytesPerSecond", 0L)
+                        .put("maintenanceTickMillis", 20L)))
             .await();
   }
 

@@ -31,9 +31,11 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.federation.FakeTreeWrites.Step;
 import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -84,7 +86,7 @@ class TreeWriteTest {
       }
       return env.bus().registered();
     });
-    vertx.deployVerticle(new FederationVerticle()).await();
+    vertx.deployVerticle(TestVerticles.federation(new JsonObject())).await();
     request(TreeContract.PUT_TREE, tree("t", true));
   }
 

@@ -36,7 +36,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.util.Collections;
@@ -57,7 +57,7 @@ class GcVerticleTest {
   private static final long SESSION = 0x0123456789abcdefL;
 
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private final GcFakeStore store = new GcFakeStore(bus);
   private final List<SafeModeState> safeModeEvents = new CopyOnWriteArrayList<>();
   private final List<OrphanLimitExceeded> orphanLimitEvents = new CopyOnWriteArrayList<>();
@@ -78,7 +78,13 @@ class GcVerticleTest {
     bus.registered().await();
     var config =
         new JsonObject().put("periodMillis", 3_600_000).put("filesPerSecond", filesPerSecond);
-    vertx.deployVerticle(new GcVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx
+        .deployVerticle(
+            new GcVerticle()
+                .configure(
+                    TestVerticles.PROCESS,
+                    TestVerticles.override(new GcVerticle.Settings(50), config)))
+        .await();
   }
 
   private GcReport run() {
@@ -158,7 +164,13 @@ class GcVerticleTest {
   @Test
   void idleNodeLeavesItsOriginsAloneUntilItIsActiveAgain() {
     var config = new JsonObject().put("periodMillis", 2);
-    vertx.deployVerticle(new GcVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx
+        .deployVerticle(
+            new GcVerticle()
+                .configure(
+                    TestVerticles.PROCESS,
+                    TestVerticles.override(new GcVerticle.Settings(50), config)))
+        .await();
     bus.publish(MemberContract.IDLE_CHANGED, new MemberContract.IdleState(true));
     awaitPasses(15);
     int inventories = store.ballastChecks.get();

@@ -48,11 +48,11 @@ import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryCatalog;
 import io.kintsugi.testing.StoredSegment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -86,7 +86,7 @@ class HealOutageTest {
 
     @Override
     public Future<?> start() {
-      var real = VertxEnvironment.of(vertx, new JsonObject());
+      var real = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var simulated = new SimulatedTime(real);
       time = simulated;
       var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), () -> true);

@@ -31,10 +31,9 @@ import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryCatalog;
 import io.kintsugi.testing.StoredSegment;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -80,8 +79,7 @@ class HealPlacementTest {
 
   private void deploy() throws Exception {
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config = new JsonObject().put("keyFile", keyFile.toString());
-    await(vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
+    await(vertx.deployVerticle(TestVerticles.heal(keyFile)));
   }
 
   /// Starts a drain and waits until the heal service has seen it.

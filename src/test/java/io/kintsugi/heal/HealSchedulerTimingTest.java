@@ -25,11 +25,11 @@ import io.kintsugi.origin.runtime.BackgroundThrottle;
 import io.kintsugi.origin.runtime.TrafficMeter;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -56,7 +56,7 @@ class HealSchedulerTimingTest {
 
     @Override
     public Future<?> start() {
-      var real = VertxEnvironment.of(vertx, new JsonObject());
+      var real = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var simulated = new SimulatedTime(real);
       time = simulated;
       var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), () -> true);

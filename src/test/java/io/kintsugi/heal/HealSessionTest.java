@@ -15,14 +15,13 @@ import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryCatalog.ActiveClaim;
 import io.kintsugi.testing.StoredSegment;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -62,10 +61,10 @@ class HealSessionTest {
 
   private String deploy(String instanceId) throws Exception {
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config =
-        new JsonObject().put("keyFile", keyFile.toString()).put("processInstanceId", instanceId);
+    var process = new ProcessIdentity("node-1", instanceId);
     return await(
-        vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
+        vertx.deployVerticle(
+            new HealVerticle().configure(process, new HealVerticle.Settings(keyFile))));
   }
 
   /// Stores a segment without its first shard and queues a task for it.

@@ -30,11 +30,10 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -87,9 +86,7 @@ class HealVerticleTest {
 
   private String deploy() throws Exception {
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config = new JsonObject().put("keyFile", keyFile.toString());
-    return await(
-        vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
+    return await(vertx.deployVerticle(TestVerticles.heal(keyFile)));
   }
 
   private StoredSegment store(ErasureLayout layout, int sizeBytes, int counter) {

@@ -16,7 +16,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.ScriptedS3Source;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -41,14 +41,16 @@ class ImportVerticleTest {
   private static final String CLUSTER_KEY = "ab".repeat(32);
 
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
 
   @BeforeEach
   void deploy(@TempDir Path directory) throws IOException {
     new FakeLeases().register(bus);
     var keyFile = Files.writeString(directory.resolve("key"), CLUSTER_KEY);
-    var config = JsonObject.of("keyFile", keyFile.toString(), "sourceTimeoutMillis", 2_000);
-    vertx.deployVerticle(new ImportVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var settings =
+        TestVerticles.override(
+            new ImportVerticle.Settings(keyFile), JsonObject.of("sourceTimeoutMillis", 2_000));
+    vertx.deployVerticle(new ImportVerticle().configure(TestVerticles.PROCESS, settings)).await();
   }
 
   @AfterEach
@@ -99,7 +101,7 @@ class ImportVerticleTest {
       var etag = SourceVersion.normalizeEtag(entry.quotedEtag());
       var version = new SourceVersion("key", "null", 100, etag, entry.modified, true);
       var context = vertx.getOrCreateContext();
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var keys = KeyRing.of(ClusterKey.parse(CLUSTER_KEY));
       var bucket =
           new SourceConnector(context, env.clock(), keys, Duration.ofSeconds(1))

@@ -32,7 +32,7 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.testing.FakeCatalogChangeLog;
 import io.kintsugi.testing.InMemoryCatalog;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.nio.charset.StandardCharsets;
@@ -71,7 +71,7 @@ class JournalVerticleTest {
 
   @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private final InMemoryCatalog database = new InMemoryCatalog();
   private final FakeCatalogChangeLog catalog = startCatalog(database, bus);
   private final JournalFakeOrigins disks = new JournalFakeOrigins(bus, CLUSTER, DISKS);
@@ -91,15 +91,21 @@ class JournalVerticleTest {
   }
 
   private void start() {
-    var config =
-        settings
-            .copy()
-            .put("keyFile", directory.resolve("key").toString())
-            .put("snapshotBytes", snapshotBytes)
-            .put("maintenanceMillis", maintenanceMillis);
+    var base =
+        new JournalVerticle.Settings(
+            directory.resolve("key"),
+            false,
+            false,
+            false,
+            null,
+            null,
+            null,
+            new JournalVerticle.Tuning(snapshotBytes, maintenanceMillis));
     deployment =
         vertx
-            .deployVerticle(new JournalVerticle(), new DeploymentOptions().setConfig(config))
+            .deployVerticle(
+                new JournalVerticle()
+                    .configure(TestVerticles.PROCESS, TestVerticles.override(base, settings)))
             .await();
   }
 
@@ -407,7 +413,8 @@ class JournalVerticleTest {
     sync();
     stop();
     var id = disks.withJournal().iterator().next();
-    var detector = new ConcurrentWriterDetector(VertxEnvironment.of(vertx, new JsonObject()), 1);
+    var detector =
+        new ConcurrentWriterDetector(VertxEnvironment.of(vertx, TestVerticles.PROCESS), 1);
     assertThat(detector.check().await()).doesNotContain(id);
     disks.files(id).replaceAll((_, bytes) -> Arrays.copyOf(bytes, bytes.length + 1));
     assertThat(detector.check().await()).contains(id);
@@ -1497,7 +1504,7 @@ class JournalVerticleTest {
     loseCatalogAfter(1);
     start();
     assertThat(errorMessage()).endsWith("run 'kintsugi rebuild-catalog'");
-    settings.put("repairsDatabase", true).put("repairedStates", List.of("LOST"));
+    settings.put("repairedStates", List.of(FenceCode.LOST.label()));
     restart();
     assertThat(errorMessage()).contains("by itself").doesNotContain("rebuild-catalog");
   }

@@ -14,16 +14,16 @@ import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.testing.TestBusClient;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,16 +43,15 @@ import org.slf4j.LoggerFactory;
 @Timeout(60)
 class MemberVerticleTest {
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final Instant created = Instant.now();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
 
   @BeforeEach
   void setUp() {
-    var config =
-        new JsonObject()
-            .put("node", "node-7")
-            .put("version", "1.2.3")
-            .put("startedAt", "2024-01-15T10:30:00Z");
-    vertx.deployVerticle(new MemberVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var settings = new MemberVerticle.Settings(TestVerticles.TEMP, null);
+    vertx
+        .deployVerticle(new MemberVerticle().configure(TestVerticles.process("node-7"), settings))
+        .await();
   }
 
   @AfterEach
@@ -66,8 +65,7 @@ class MemberVerticleTest {
     bus.handle(
         CatalogClockContract.CHECK_CLOCK,
         _ -> Future.succeededFuture(new ClockVerdict(null, true)));
-    var monitor =
-        new HostConditionMonitor(vertx, client.env(), JsonObject.of("dataDir", dataDir.toString()));
+    var monitor = new HostConditionMonitor(vertx, client.env(), dataDir, null);
     client.create(() -> {
       monitor.start();
       return monitor;
@@ -82,8 +80,8 @@ class MemberVerticleTest {
   void nodeIsNotReadyBeforeDeployment() {
     var node = bus.request(MemberContract.GET_NODE, new GetNode()).await();
     assertThat(node.node()).isEqualTo("node-7");
-    assertThat(node.version()).isEqualTo("1.2.3");
-    assertThat(node.startedAt()).isEqualTo(Instant.parse("2024-01-15T10:30:00Z"));
+    assertThat(node.version()).isEqualTo(BuildVersion.TEXT);
+    assertThat(node.startedAt()).isBetween(created, Instant.now());
     assertThat(node.ready()).isFalse();
     assertThat(node.verticles()).isEmpty();
   }
@@ -129,7 +127,10 @@ class MemberVerticleTest {
     var info =
         client.create(() ->
             new LocalNodeInfo(
-                time, "1", Instant.EPOCH, new HostConditionMonitor(vertx, time, new JsonObject())));
+                time,
+                "1",
+                Instant.EPOCH,
+                new HostConditionMonitor(vertx, time, TestVerticles.TEMP, null)));
     Supplier<List<VerticleState>> verticles =
         () -> client.runOnContext(() -> info.getNode(new GetNode())).verticles();
     bus.publish(

@@ -72,10 +72,10 @@ import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.metrics.collector.HostTree;
 import io.kintsugi.rest.RestBusStubs;
+import io.kintsugi.testing.TestVerticles;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.vertx.core.Context;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -109,7 +109,7 @@ class MetricsVerticleTest {
   private static final int MAX_POLLS = 1_000;
 
   private final Vertx vertx = ProcessMeters.vertxBuilder().build();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private volatile HealQueueStats queue = new HealQueueStats(1, 2, 3, 4, 49, 1);
   private volatile boolean catalogDown;
   private volatile List<OriginState> origins =
@@ -203,7 +203,7 @@ class MetricsVerticleTest {
 
   private void deploy(int pollMillis) {
     var config = new JsonObject().put("pollMillis", pollMillis).put("sampleMillis", 20);
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
   }
 
   private String scrape() {
@@ -297,7 +297,7 @@ class MetricsVerticleTest {
   void exportedNamesAreDefinedAndDocumented() throws IOException {
     registerFakeSources();
     var config = new JsonObject().put("catalogDirectory", System.getProperty("java.io.tmpdir"));
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
     var types =
         MetricDefinition.names().stream()
             .map(name -> "# TYPE kintsugi_" + name + " ")
@@ -319,7 +319,7 @@ class MetricsVerticleTest {
   @DisplayName("D3: hardware is absent, present or unknown, and has series only while present")
   void reportsHardwareState(@TempDir Path root) throws IOException {
     var config = new JsonObject().put("hostRoot", root.toString()).put("hostPollMillis", 20);
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
     assertThat(group("scst")).isEqualTo(MetricGroup.ABSENT);
     assertThat(scrape())
         .contains("collector_present{collector=\"scst\"} 0")
@@ -383,7 +383,7 @@ class MetricsVerticleTest {
     var published = Promise.<NodeSnapshot>promise();
     bus.subscribe(MetricsContract.SNAPSHOT_TAKEN, published::tryComplete);
     var config = new JsonObject().put("snapshotMillis", 20);
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
     assertThat(published.future().await().groups())
         .containsOnlyKeys("system", "storage", "scst", "tape", "vtl", "tasks", "api");
   }
@@ -738,7 +738,7 @@ class MetricsVerticleTest {
   @DisplayName("D3: free space on the catalog's disk is exported")
   void exportsCatalogFreeSpace() {
     var config = new JsonObject().put("catalogDirectory", System.getProperty("java.io.tmpdir"));
-    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    vertx.deployVerticle(TestVerticles.metrics(config)).await();
     assertThat(pollUntil(() -> value("catalog_free_bytes"), free -> free > 0)).isPositive();
   }
 

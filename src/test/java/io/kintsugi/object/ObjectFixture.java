@@ -37,12 +37,12 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.InMemoryCatalog;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -96,7 +96,7 @@ public final class ObjectFixture extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var environment = VertxEnvironment.of(vertx, new JsonObject());
+    var environment = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env = environment;
     clientContext = context;
     catalog.register(environment.bus());

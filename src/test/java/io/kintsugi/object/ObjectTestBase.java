@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SegmentManifest;
 import io.kintsugi.format.ShardFooter;
 import io.kintsugi.object.support.DataPathConfig;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -68,12 +70,17 @@ public abstract class ObjectTestBase {
     var keyFile = directory.resolve("cluster.key");
     Files.writeString(keyFile, ObjectFixture.KEY.revealHex());
     var config =
-        extraConfig.copy().put("keyFile", keyFile.toString()).put("streamBudgetBytes", budgetBytes);
+        extraConfig
+            .copy()
+            .put("streamBudgetBytes", budgetBytes)
+            .put("dataPath", new JsonObject(JsonCodec.encodeToString(dataPathConfig)));
+    var settings =
+        TestVerticles.override(new ObjectVerticle.Settings(keyFile, TestVerticles.TEMP), config);
     deploymentId =
         await(
             vertx.deployVerticle(
-                () -> new ObjectVerticle(dataPathConfig),
-                new DeploymentOptions().setConfig(config).setInstances(instances)));
+                () -> new ObjectVerticle().configure(TestVerticles.PROCESS, settings),
+                new DeploymentOptions().setInstances(instances)));
   }
 
   @AfterEach

@@ -8,7 +8,9 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.object.support.DataPathConfig;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -83,7 +85,7 @@ class PackedObjectsTest extends ObjectTestBase {
 
   @Test
   void packsCanBeDisabled() throws Exception {
-    redeploy(CONFIG.withoutPacks());
+    redeploy(TestVerticles.override(CONFIG, JsonObject.of("maxPackedBytes", -1)));
     var body = ObjectFixture.randomBytes(1, 100);
     fixture.put("k", body);
     assertThat(fixture.segment("k", 0).locations())

@@ -4,8 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toMap;
 
 import io.kintsugi.catalog.CatalogFixture;
-import io.kintsugi.contract.ConfigContract;
-import io.kintsugi.contract.ConfigContract.Reconfigure;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
@@ -40,11 +39,11 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -55,6 +54,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the origin feature of several cluster nodes in this process, against one real catalog. The
@@ -97,8 +97,9 @@ final class OriginClusterFixture implements AutoCloseable {
   final class Node {
     private final String name;
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
-    private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     private String deploymentId = "";
+    private FeatureVerticle<OriginConfig> verticle;
 
     /// What makes the node fail `/readyz`, or null.
     volatile @Nullable String problem;
@@ -164,7 +165,7 @@ final class OriginClusterFixture implements AutoCloseable {
     }
 
     void reload(String... disks) {
-      call(ConfigContract.RECONFIGURE.at("origin"), new Reconfigure(config(name, disks).encode()));
+      CatalogFixture.await(verticle.reload(config(name, disks)));
     }
 
     void stop() {
@@ -185,19 +186,16 @@ final class OriginClusterFixture implements AutoCloseable {
     return root.resolve(relative);
   }
 
-  private JsonObject config(String node, String... disks) {
-    var origins = new JsonArray();
-    for (var disk : disks) {
-      origins.add(JsonObject.of("id", disk, "path", path(node + "/" + disk).toString()));
-    }
-    return new JsonObject()
-        .put("node", node)
-        .put("clustered", true)
-        .put("threads", 1)
-        .put("checkTimeoutMillis", 30_000)
-        .put("keyFile", path("cluster.key").toString())
-        .put("dataDir", path(node + "/data").toString())
-        .put("origins", origins);
+  private OriginConfig config(String node, String... disks) {
+    var origins =
+        Stream.of(disks)
+            .map(disk ->
+                OriginDefinition.of(
+                    disk, OriginKind.LOCAL, Map.of("path", path(node + "/" + disk).toString())))
+            .toList();
+    var overrides =
+        JsonObject.of("clustered", true, "threads", 1, "dataDir", path(node + "/data").toString());
+    return TestVerticles.override(OriginFixture.settings(origins, path("cluster.key")), overrides);
   }
 
   /// Starts a node whose disks are these subdirectories of its own directory.
@@ -209,9 +207,9 @@ final class OriginClusterFixture implements AutoCloseable {
             .formatted(name));
     var node = new Node(name);
     try {
-      var options = new DeploymentOptions().setConfig(config(name, disks));
-      node.deploymentId =
-          CatalogFixture.await(node.vertx.deployVerticle(new OriginVerticle(), options));
+      node.verticle =
+          new OriginVerticle().configure(TestVerticles.process(name), config(name, disks));
+      node.deploymentId = CatalogFixture.await(node.vertx.deployVerticle(node.verticle));
     } catch (KintsugiException e) {
       node.stop();
       throw e;

@@ -47,7 +47,7 @@ class OriginDirectoryTest {
     fixture =
         new OriginFixture(vertx, directory)
             .with("clustered", true)
-            .with("node", "a")
+            .withNode("a")
             .with("dataDir", Files.createDirectory(directory.resolve("data")).toString());
   }
 
@@ -169,7 +169,7 @@ class OriginDirectoryTest {
         new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE));
     fixture.stop(first);
     fixture.catalogEmpty = false;
-    fixture.with("clustered", true).with("node", "renamed");
+    fixture.with("clustered", true).withNode("renamed");
     var afterStop = Map.copyOf(fixture.originDirectory.owners);
     fixture.originDirectory.owners.replaceAll(
         (_, owner) -> new OriginOwner(owner.node(), owner.report(), 8_000));
@@ -195,7 +195,7 @@ class OriginDirectoryTest {
     fixture.registry.definitions.put(
         "elsewhere", new DefinitionRow(definition("elsewhere", OriginKind.LOCAL), null, 1));
 
-    fixture.with("node", "renamed").start();
+    fixture.withNode("renamed").start();
 
     assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-disk", "added");
     assertThat(fixture.state("elsewhere").reason()).isEqualTo("no node hosts the origin");

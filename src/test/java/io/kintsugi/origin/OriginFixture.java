@@ -1,9 +1,9 @@
 package io.kintsugi.origin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.contract.ConfigContract;
-import io.kintsugi.contract.ConfigContract.Reconfigure;
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
@@ -48,9 +48,11 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -60,13 +62,14 @@ import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.origin.config.OriginAccessConfig;
+import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,17 +127,19 @@ public final class OriginFixture {
 
   private final Context context;
   private final RuntimeEnvironment env;
-  private final JsonObject config = new JsonObject();
+  private final JsonObject overrides = new JsonObject();
+  private final List<OriginDefinition> origins = new ArrayList<>();
+  private ProcessIdentity process = TestVerticles.PROCESS;
+  private FeatureVerticle<OriginConfig> verticle;
 
   public OriginFixture(Vertx vertx, Path directory) throws Exception {
     this.vertx = vertx;
     this.directory = directory;
     context = vertx.getOrCreateContext();
-    env = onContext(() -> Future.succeededFuture(VertxEnvironment.of(vertx, new JsonObject())));
+    env =
+        onContext(() -> Future.succeededFuture(VertxEnvironment.of(vertx, TestVerticles.PROCESS)));
     var key = directory.resolve("cluster.key");
     Files.writeString(key, ShardFiles.KEY.revealHex() + "\n");
-    config.put("keyFile", key.toString()).put("origins", new JsonArray());
-    config.put("checkTimeoutMillis", 30_000);
     onContext(() -> {
       var bus = env.bus();
       bus.handle(
@@ -218,18 +223,53 @@ public final class OriginFixture {
     return root(id).resolve(shards.name(index).path());
   }
 
+  /// Returns the settings of a single node without a data directory.
+  public static OriginConfig settings(List<OriginDefinition> origins, Path keyFile) {
+    var access = new OriginAccessConfig(null, List.of(keyFile), null, List.of(), List.of());
+    return new OriginConfig(
+        origins,
+        PoolConfig.DEFAULT,
+        keyFile,
+        access,
+        false,
+        null,
+        false,
+        false,
+        30_000L,
+        Map.of(),
+        OriginConfig.Tuning.DEFAULT);
+  }
+
+  private OriginConfig settings() {
+    return TestVerticles.override(settings(origins, directory.resolve("cluster.key")), overrides);
+  }
+
   public OriginFixture with(String key, Object value) {
-    config.put(key, value);
+    overrides.put(key, value);
     return this;
   }
 
+  public OriginFixture withNode(String node) {
+    process = TestVerticles.process(node);
+    return this;
+  }
+
+  public OriginFixture withoutOrigins() {
+    origins.clear();
+    return this;
+  }
+
+  /// Adds a local origin. The keys are `path` and the members of [OriginDefinition].
   public OriginFixture origin(String id, Object... keyValues) {
-    var entry = new JsonObject().put("id", id).put("kind", "local");
-    entry.put("path", root(id).toString());
+    var members = new JsonObject();
     for (int i = 0; i < keyValues.length; i += 2) {
-      entry.put((String) keyValues[i], keyValues[i + 1]);
+      members.put((String) keyValues[i], keyValues[i + 1]);
     }
-    config.getJsonArray("origins").add(entry);
+    var path = requireNonNullElse(members.remove("path"), root(id).toString());
+    members.put(
+        "settings", members.getJsonObject("settings", new JsonObject()).copy().put("path", path));
+    origins.add(
+        TestVerticles.override(OriginDefinition.of(id, OriginKind.LOCAL, Map.of()), members));
     return this;
   }
 
@@ -249,14 +289,13 @@ public final class OriginFixture {
   }
 
   public String start(Function<Path, StorageDriver> drivers) throws Exception {
-    return await(
-        vertx.deployVerticle(
-            new OriginVerticle(drivers), new DeploymentOptions().setConfig(config.copy())));
+    verticle = new OriginVerticle(drivers).configure(process, settings());
+    return await(vertx.deployVerticle(verticle));
   }
 
   /// Sends the current configuration to the running feature.
   void reload() throws Exception {
-    request(ConfigContract.RECONFIGURE.at("origin"), new Reconfigure(config.encode()));
+    await(verticle.reload(settings()));
   }
 
   public void stop(String deployment) throws Exception {

@@ -51,7 +51,8 @@ class OriginLocationTest {
     fixture =
         new OriginFixture(vertx, directory)
             .with("dataDir", data.toString())
-            .with("nodeFiles", JsonArray.of(directory + "/etc/tls.key"));
+            .with(
+                "nodeFiles", JsonArray.of(directory + "/etc/tls.key", directory + "/cluster.key"));
   }
 
   private void create(OriginDefinition definition) throws Exception {

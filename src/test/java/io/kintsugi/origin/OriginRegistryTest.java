@@ -45,7 +45,6 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.CredentialCipher;
 import io.kintsugi.origin.marker.ShardOriginProbeResult;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -607,7 +606,7 @@ class OriginRegistryTest {
     recordOf("a");
     fixture.stop(first);
     moveDisk("a", "b");
-    fixture.with("origins", new JsonArray()).origin("b").start();
+    fixture.withoutOrigins().origin("b").start();
     awaitPath("a", "b", MarkerState.OURS);
 
     var recorded = recordOf("a");
@@ -640,7 +639,7 @@ class OriginRegistryTest {
     moveDisk("b", "a");
     moveDisk("added", "y");
 
-    fixture.with("origins", new JsonArray()).origin("y").origin("a").origin("x");
+    fixture.withoutOrigins().origin("y").origin("a").origin("x");
     for (int start = 0; start < 2; start++) {
       var deployment = fixture.start();
       assertThat(ids()).containsExactlyInAnyOrder("a", "b", "added");

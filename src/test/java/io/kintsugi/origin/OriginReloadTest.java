@@ -17,7 +17,6 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.driver.local.LocalDriver;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -47,7 +46,7 @@ class OriginReloadTest {
 
   /// Starts a new configuration file.
   private OriginFixture file() {
-    return fixture.with("origins", new JsonArray());
+    return fixture.withoutOrigins();
   }
 
   private List<OriginState> states() throws Exception {
@@ -205,7 +204,7 @@ class OriginReloadTest {
   @Test
   void clusterNodeClaimsAndReleasesItsDisks() throws Exception {
     var data = Files.createDirectory(directory.resolve("data"));
-    fixture.with("clustered", true).with("node", "a").with("dataDir", data.toString());
+    fixture.with("clustered", true).withNode("a").with("dataDir", data.toString());
     file().origin("one").origin("two").start();
     file().origin("one").origin("three").reload();
     assertThat(fixture.originDirectory.owners).containsOnlyKeys("a-one", "a-three");

@@ -3,6 +3,7 @@ package io.kintsugi.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.ChangeHealPolicy;
 import io.kintsugi.contract.PolicyContract.ChangeScanPolicy;
@@ -27,9 +28,9 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +57,7 @@ class PolicyVerticleTest {
   private volatile @Nullable KintsugiException saveFailure;
   private volatile boolean losesResponses;
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
 
   @BeforeEach
   void setUp() {
@@ -94,7 +95,10 @@ class PolicyVerticleTest {
   }
 
   private String deploy() {
-    return vertx.deployVerticle(new PolicyVerticle()).await();
+    return vertx
+        .deployVerticle(
+            new PolicyVerticle().configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings()))
+        .await();
   }
 
   private <Q extends Record> Policies request(RpcMethod<Q, Policies> call, Q request) {

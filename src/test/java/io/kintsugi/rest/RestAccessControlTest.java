@@ -12,6 +12,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -35,7 +36,7 @@ class RestAccessControlTest extends RestFixture {
   @BeforeAll
   @Override
   public void deploy() {
-    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     bus.handle(
         AccessContract.FIND_TOKEN,
         request -> {
@@ -52,10 +53,9 @@ class RestAccessControlTest extends RestFixture {
               ? failure(FailureCode.UNAVAILABLE)
               : Future.succeededFuture(new EmptyResponse());
         });
-    var config = ANY_PORT.copy().put("rateLimits", JsonObject.of("admin", LIMIT));
+    var config = new JsonObject().put("rateLimits", JsonObject.of("admin", LIMIT));
     vertx
-        .deployVerticle(
-            RestVerticle.class, new DeploymentOptions().setInstances(2).setConfig(config))
+        .deployVerticle(() -> TestVerticles.rest(config), new DeploymentOptions().setInstances(2))
         .await();
     port = announcedPort();
     client = new RestTestClient(port);

@@ -1,10 +1,9 @@
 package io.kintsugi.rest;
 
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.Map;
 import java.util.Objects;
@@ -18,12 +17,6 @@ import org.junit.jupiter.api.Timeout;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
 public abstract class RestFixture {
-  public static final JsonObject ANY_PORT =
-      new JsonObject()
-          .put("hosts", new JsonArray().add("127.0.0.1").add("::1"))
-          .put("port", 0)
-          .put("mode", "dev")
-          .put("version", "0.1.0");
 
   /// Minimal valid request bodies, by operation.
   static final Map<String, String> BODIES =
@@ -38,14 +31,14 @@ public abstract class RestFixture {
 
   public final Vertx vertx = Vertx.vertx();
   public final RestBusStubs stubs =
-      new RestBusStubs(VertxEnvironment.of(vertx, new JsonObject()).bus());
+      new RestBusStubs(VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus());
   public RestTestClient client = new RestTestClient(0);
   public OpenApiValidator openApi = new OpenApiValidator(new JsonObject());
   public int port;
 
   @BeforeAll
   public void deploy() {
-    vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(ANY_PORT)).await();
+    vertx.deployVerticle(TestVerticles.rest(new JsonObject())).await();
     port = announcedPort();
     client = new RestTestClient(port);
     openApi = new OpenApiValidator(client.get("/openapi.json").json());

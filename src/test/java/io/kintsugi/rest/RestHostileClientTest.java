@@ -14,9 +14,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.UploadBudgetProbe;
 import io.kintsugi.web.connection.RawHttpClient;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Promise;
@@ -51,7 +51,7 @@ class RestHostileClientTest extends RestFixture {
   @Override
   public void deploy() {
     budgetBytes = UploadBudgetProbe.freeBytes();
-    VertxEnvironment.of(vertx, new JsonObject())
+    VertxEnvironment.of(vertx, TestVerticles.PROCESS)
         .bus()
         .handle(
             AccessContract.FIND_TOKEN,
@@ -61,8 +61,10 @@ class RestHostileClientTest extends RestFixture {
                     : Future.succeededFuture(
                         new Principal("ann", "id", List.of(Permission.ADMIN), Map.of(), null)));
     var config =
-        ANY_PORT.copy().put("maxConnections", MAX_CONNECTIONS).put("requestMemoryBytes", 4_000_000);
-    vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(config)).await();
+        new JsonObject()
+            .put("maxConnections", MAX_CONNECTIONS)
+            .put("requestMemoryBytes", 4_000_000);
+    vertx.deployVerticle(TestVerticles.rest(config)).await();
     port = announcedPort();
     client = new RestTestClient(port);
   }
@@ -184,7 +186,7 @@ class RestHostileClientTest extends RestFixture {
     var pending = Promise.<AggregateResult>promise();
     var cancelled = new AtomicInteger();
     var started = new AtomicInteger();
-    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     bus.subscribe(AnalyticsContract.QUERY_ABANDONED, _ -> cancelled.incrementAndGet());
     bus.handle(
         AnalyticsContract.AGGREGATE,

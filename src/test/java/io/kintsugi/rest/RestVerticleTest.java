@@ -8,11 +8,13 @@ import io.kintsugi.contract.ScanContract;
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpClientOptions;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpVersion;
+import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
@@ -45,7 +47,7 @@ class RestVerticleTest extends RestFixture {
     try (var log = LogCapture.of(RestVerticle.class)) {
       vertx
           .deployVerticle(
-              RestVerticle.class, new DeploymentOptions().setInstances(2).setConfig(ANY_PORT))
+              () -> TestVerticles.rest(new JsonObject()), new DeploymentOptions().setInstances(2))
           .await();
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
@@ -63,9 +65,8 @@ class RestVerticleTest extends RestFixture {
   @Test
   void startFailsIfPortIsInUse() throws Exception {
     try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      var config = ANY_PORT.copy().put("port", taken.getLocalPort());
-      var start =
-          vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(config));
+      var config = new JsonObject().put("port", taken.getLocalPort());
+      var start = vertx.deployVerticle(TestVerticles.rest(config));
       var cause = catchThrowable(start::await);
       assertThat(cause)
           .hasMessage(

@@ -27,10 +27,9 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.testing.FakeLeases;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -41,7 +40,7 @@ import org.junit.jupiter.api.Test;
 /// Tests sweep scheduling against a stub catalog (A13).
 class RetentionVerticleTest {
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private final FakeLeases leases = new FakeLeases();
   private final List<ExpirePage> pages = new CopyOnWriteArrayList<>();
   private final List<RetentionContract.ExpireHistory> uploadExpiries = new CopyOnWriteArrayList<>();
@@ -91,8 +90,8 @@ class RetentionVerticleTest {
   private void deploy() {
     vertx
         .deployVerticle(
-            new RetentionVerticle(),
-            new DeploymentOptions().setConfig(JsonObject.of("initialDelayMillis", 1)))
+            new RetentionVerticle()
+                .configure(TestVerticles.PROCESS, new RetentionVerticle.Settings(3_600_000, 1)))
         .await();
   }
 

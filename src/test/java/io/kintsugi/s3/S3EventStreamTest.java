@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.model.BucketEventType;
 import io.kintsugi.contract.notification.BucketEvent;
 import io.kintsugi.contract.notification.CatalogNotificationContract;
@@ -135,9 +134,7 @@ class S3EventStreamTest {
 
   /// Returns once both gateway instances answer the usual secret with this status.
   private static void configureSecret(String secret, int status) throws IOException {
-    bus.publish(
-        AccessContract.CONFIGURATION_RELOADED,
-        new AccessContract.ConfiguredCredentials(null, S3GatewayFixture.ACCESS_KEY, secret));
+    gateway.reloadSecret(secret);
     for (int inSequence = 0; inSequence < 2; ) {
       try (var client = new RawS3Client(gateway.port)) {
         client.send(client.signedHead("GET", "/watched/key", "UNSIGNED-PAYLOAD", Map.of()));

@@ -20,6 +20,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.testing.FakeCatalogObjects;
 import io.kintsugi.testing.FakeCatalogUploads;
 import io.kintsugi.testing.InMemoryCatalog;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -75,7 +76,7 @@ public final class S3FakeStorage extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    startedEnv = VertxEnvironment.of(vertx, config());
+    startedEnv = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     fake.register(env().bus());
     env().bus().handle(ObjectContract.COPY_OBJECT, this::copySlowly);
     handle(ObjectContract.COPY_PART, this::copyPart);

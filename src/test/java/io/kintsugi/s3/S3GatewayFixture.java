@@ -2,14 +2,17 @@ package io.kintsugi.s3;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.net.URI;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
@@ -34,19 +37,24 @@ public final class S3GatewayFixture implements AutoCloseable {
     this(new JsonObject());
   }
 
+  private final JsonObject config;
+  private final List<FeatureVerticle<S3GatewaySettings>> instances = new ArrayList<>();
+
   S3GatewayFixture(JsonObject overrides) {
-    var config =
+    config =
         overrides
             .copy()
-            .put("hosts", JsonArray.of("127.0.0.1", "::1"))
-            .put("port", 0)
             .put("accessKey", ACCESS_KEY)
             .put("secretKey", overrides.getString("secretKey", SECRET_KEY))
             .put("domain", "s3.test");
     await(vertx.deployVerticle(storage));
     await(
         vertx.deployVerticle(
-            S3Verticle.class, new DeploymentOptions().setInstances(2).setConfig(config)));
+            () -> {
+              instances.add(TestVerticles.s3(config));
+              return instances.getLast();
+            },
+            new DeploymentOptions().setInstances(2)));
     port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("s3"));
   }
 
@@ -93,5 +101,11 @@ public final class S3GatewayFixture implements AutoCloseable {
   @Override
   public void close() {
     await(vertx.close());
+  }
+
+  /// Replaces the secret of the configured key, as a reload of the configuration does.
+  void reloadSecret(String secret) {
+    var settings = TestVerticles.s3Settings(config.copy().put("secretKey", secret));
+    instances.forEach(instance -> await(instance.reload(settings)));
   }
 }

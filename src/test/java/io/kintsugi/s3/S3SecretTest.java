@@ -2,7 +2,7 @@ package io.kintsugi.s3;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
@@ -18,14 +18,10 @@ class S3SecretTest {
   @Test
   void refusesToStartWithEmptySecretFile(Vertx vertx, @TempDir Path directory) throws Exception {
     var file = Files.writeString(directory.resolve("secret"), "\n");
-    var config =
-        new JsonObject()
-            .put("port", 0)
-            .put("accessKey", "operator")
-            .put("secretFile", file.toString());
-    var options = new DeploymentOptions().setConfig(config);
+    var config = new JsonObject().put("accessKey", "operator").put("secretFile", file.toString());
+
     assertThatThrownBy(
-            () -> vertx.deployVerticle(S3Verticle.class, options).await(20, TimeUnit.SECONDS))
+            () -> vertx.deployVerticle(TestVerticles.s3(config)).await(20, TimeUnit.SECONDS))
         .hasMessageContaining("secret")
         .hasMessageContaining(file.toString());
   }

@@ -3,6 +3,7 @@ package io.kintsugi.scan;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
@@ -24,6 +25,7 @@ import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryDisk;
 import io.kintsugi.testing.InMemoryOrigins;
 import io.kintsugi.testing.StoredSegment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -79,7 +81,9 @@ class ScanPacksTest {
   }
 
   private String deploy() throws Exception {
-    return await(vertx.deployVerticle(new ScanVerticle()));
+    return await(
+        vertx.deployVerticle(
+            new ScanVerticle().configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings())));
   }
 
   private ScanStatus scan(ScanMode mode) throws Exception {

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.FeatureVerticle;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.ScanContract;
@@ -38,6 +39,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryOrigins;
 import io.kintsugi.testing.StoredSegment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -107,7 +109,9 @@ class ScanVerticleTest {
   }
 
   private String deploy() throws Exception {
-    return await(vertx.deployVerticle(new ScanVerticle()));
+    return await(
+        vertx.deployVerticle(
+            new ScanVerticle().configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings())));
   }
 
   private StoredSegment store(String bucket, int counter) {

@@ -31,7 +31,7 @@ public final class FakeServicesVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var environment = VertxEnvironment.of(vertx, config());
+    var environment = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env = environment;
     catalog.register(environment.bus());
     origins.register(environment);

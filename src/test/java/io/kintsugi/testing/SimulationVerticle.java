@@ -34,7 +34,7 @@ public final class SimulationVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var real = VertxEnvironment.of(vertx, config());
+    var real = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     var computingInline =
         Proxy.newProxyInstance(
             getClass().getClassLoader(),

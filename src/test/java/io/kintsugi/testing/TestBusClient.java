@@ -7,7 +7,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -26,7 +25,7 @@ public final class TestBusClient extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     environment.complete(env);
     return env.bus().registered();
   }

@@ -10,7 +10,6 @@ import io.kintsugi.catalog.object.RetentionCap;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.vertx.core.json.JsonObject;
 
 /// Registers the methods for buckets, their documents and the durability report.
 public final class CatalogBucketHandlers {
@@ -20,9 +19,10 @@ public final class CatalogBucketHandlers {
       CatalogDispatcher dispatcher,
       CatalogDatabases databases,
       CounterUpdater counters,
-      JsonObject config) {
-    registerBuckets(dispatcher, databases, config);
-    registerDocuments(dispatcher, databases, RetentionCap.of(config));
+      BucketRepository buckets,
+      RetentionCap cap) {
+    registerBuckets(dispatcher, databases, buckets);
+    registerDocuments(dispatcher, databases, cap);
     dispatcher.handle(
         CatalogContract.GET_DURABILITY,
         CHECK_FENCE,
@@ -32,13 +32,7 @@ public final class CatalogBucketHandlers {
   }
 
   private static void registerBuckets(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
-    var buckets =
-        new BucketRepository(
-            databases.general(),
-            dispatcher.env().bus(),
-            () -> config.getInteger("originCount", 1),
-            () -> config.getString("poolStrategy", "RoundRobin"));
+      CatalogDispatcher dispatcher, CatalogDatabases databases, BucketRepository buckets) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
     dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);

@@ -11,13 +11,10 @@ import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.util.function.LongSupplier;
 
 /// Registers the methods for garbage collection, orphans and safe mode.
 public final class CatalogGcHandlers {
-  private static final long DEFAULT_GRACE_MILLIS = 300_000;
-  private static final long DEFAULT_ORPHAN_GRACE_MILLIS = 86_400_000;
 
   private CatalogGcHandlers() {}
 
@@ -25,19 +22,16 @@ public final class CatalogGcHandlers {
       CatalogDispatcher dispatcher,
       CatalogDatabases databases,
       CatalogIntegrityMonitor integrity,
-      JsonObject config) {
-    LongSupplier graceMillis = () -> config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
-    LongSupplier orphanGraceMillis =
-        () -> config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS);
-
+      LongSupplier graceMillis,
+      LongSupplier orphanGraceMillis,
+      boolean journalEnabled) {
     var garbage = new GarbageShardRepository(databases.general(), graceMillis, orphanGraceMillis);
     dispatcher.handle(CatalogGcContract.RETIRE_SEGMENTS, CHECK_FENCE, garbage::retire);
     // Data may be removed from an origin only after its deletion has been journaled.
     dispatcher.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, JOURNAL_SYNC, garbage::list);
     dispatcher.handle(CatalogGcContract.CONFIRM_DELETED, CHECK_FENCE, garbage::confirmDeleted);
     var orphans =
-        new OrphanLifecycleRepository(
-            databases.general(), orphanGraceMillis, config.getBoolean("journal", false));
+        new OrphanLifecycleRepository(databases.general(), orphanGraceMillis, journalEnabled);
     dispatcher.handle(CatalogGcContract.RECORD_PACKS, CHECK_FENCE, orphans::recordPacks);
     dispatcher.handle(CatalogGcContract.RECORD_QUARANTINE, CHECK_FENCE, orphans::recordQuarantine);
     // The shards of rows that a damaged database has lost look like orphans.

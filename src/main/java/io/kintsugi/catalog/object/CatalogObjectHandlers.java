@@ -12,11 +12,9 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogImportContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.core.KeyedSerialExecutor;
-import io.vertx.core.json.JsonObject;
 
 /// Registers the methods for write sessions, objects and multipart uploads.
 public final class CatalogObjectHandlers {
-  private static final long DEFAULT_LEASE_MILLIS = 60_000;
 
   private CatalogObjectHandlers() {}
 
@@ -24,10 +22,11 @@ public final class CatalogObjectHandlers {
       CatalogDispatcher dispatcher,
       CatalogDatabases databases,
       CatalogIntegrityMonitor integrity,
-      JsonObject config) {
-    registerWrites(dispatcher, databases, config);
-    registerObjects(dispatcher, databases, integrity, RetentionCap.of(config));
-    registerUploads(dispatcher, databases, RetentionCap.of(config));
+      RetentionCap cap,
+      long leaseMillis) {
+    registerWrites(dispatcher, databases, cap, leaseMillis);
+    registerObjects(dispatcher, databases, integrity, cap);
+    registerUploads(dispatcher, databases, cap);
     var imported = new ImportedVersionRepository(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogImportContract.LIST_KEYS, CHECK_FENCE, imported::listKeys);
     dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
@@ -36,24 +35,23 @@ public final class CatalogObjectHandlers {
   }
 
   private static void registerWrites(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, JsonObject config) {
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      RetentionCap cap,
+      long leaseMillis) {
     var env = dispatcher.env();
     // Commits share a queue with session renewal and closing, which their overlapping shared row
     // locks would otherwise starve.
     var commitQueue = new KeyedSerialExecutor();
     var sessions =
         new WriteSessionRepository(
-            databases.commits(),
-            commitQueue,
-            env,
-            config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS),
-            databases.owned());
+            databases.commits(), commitQueue, env, leaseMillis, databases.owned());
     dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
     dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
     dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);
     dispatcher.handle(
         CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups())::check);
-    var commits = new CommitBatcher(databases.commits(), commitQueue, env, RetentionCap.of(config));
+    var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
         JOURNAL_ASYNC,

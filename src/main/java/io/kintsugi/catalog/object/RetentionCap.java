@@ -6,7 +6,6 @@ import io.kintsugi.contract.model.ObjectRetention;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -24,13 +23,8 @@ public final class RetentionCap {
   /// Zero if there is no limit.
   private final LongSupplier maxMillis;
 
-  private RetentionCap(LongSupplier maxMillis) {
+  public RetentionCap(LongSupplier maxMillis) {
     this.maxMillis = maxMillis;
-  }
-
-  /// Follows the catalog's configuration, which a reload changes in place.
-  public static RetentionCap of(JsonObject config) {
-    return new RetentionCap(() -> config.getLong("maxLockRetentionMillis", 0L));
   }
 
   /// Returns why a new version with these attributes is refused, or null if it is not. A version

@@ -15,7 +15,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Supplier;
@@ -43,18 +42,15 @@ public final class UploadReceiver {
   ///
   /// @param segmentBytes the size of a staged segment; a multiple of 256 KiB
   public record Staging(Supplier<SpoolFile> spools, Counter stagedBytes, long segmentBytes) {
-    private static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
+    public static final long DEFAULT_SEGMENT_BYTES = 32 << 20;
 
-    /// Reads `spoolDirectory` and `stagedSegmentBytes` from a verticle's configuration.
-    public static Staging of(Vertx vertx, JsonObject config) {
-      var directory =
-          Path.of(config.getString("spoolDirectory", System.getProperty("java.io.tmpdir")));
+    public static Staging of(Vertx vertx, Path directory, long segmentBytes) {
       return new Staging(
           () -> new SpoolFile(vertx, directory),
           Counter.builder("kintsugi.transfer.staged.bytes")
               .description("Bytes of uploads that were staged for lack of memory")
               .register(ProcessMeters.registry(vertx)),
-          config.getLong("stagedSegmentBytes", DEFAULT_SEGMENT_BYTES));
+          segmentBytes);
     }
   }
 

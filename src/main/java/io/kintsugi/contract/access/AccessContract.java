@@ -26,10 +26,6 @@ public final class AccessContract {
   public static final Topic<CredentialsChanged> CREDENTIALS_CHANGED =
       new Topic<>("access.event.credentials-changed.v1", CredentialsChanged.class);
 
-  /// Replaces the credentials of the local node's configuration after a reload.
-  public static final Topic<ConfiguredCredentials> CONFIGURATION_RELOADED =
-      new Topic<>("access.event.configuration-reloaded.v1", ConfiguredCredentials.class).local();
-
   /// Fails with AUTH_ERROR for an unknown token. The caller checks the expiry.
   public static final RpcMethod<FindToken, Principal> FIND_TOKEN =
       new RpcMethod<>(
@@ -284,15 +280,6 @@ public final class AccessContract {
   }
 
   public record RemoveCredential(CredentialKind kind, String id) {}
-
-  /// A field is null if the configuration does not supply that credential.
-  public record ConfiguredCredentials(
-      @Nullable String adminToken, @Nullable String accessKey, @Nullable String secretKey) {
-    @Override
-    public String toString() {
-      return "ConfiguredCredentials[accessKey=" + accessKey + "]";
-    }
-  }
 
   public record CreateInitialCredentials() {}
 

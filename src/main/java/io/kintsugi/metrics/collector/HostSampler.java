@@ -1,6 +1,7 @@
 package io.kintsugi.metrics.collector;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.NodeSnapshot.GroupState;
 import io.kintsugi.contract.NodeSnapshot.MetricGroup;
@@ -8,7 +9,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -23,6 +23,18 @@ import org.slf4j.LoggerFactory;
 ///
 /// A collector that hangs occupies one thread, is not started again, and makes its group unknown.
 public final class HostSampler {
+  /// Where the samplers read.
+  ///
+  /// @param hostRoot the directory that contains the host's `sys`, `proc`, `etc` and `dev`
+  /// @param mtx the command that queries a changer
+  /// @param hostPollMillis replaces the interval of every group
+  public record Settings(
+      Path dataDir, Path hostRoot, @Nullable String mtx, @Nullable Long hostPollMillis) {
+    public Settings(Path dataDir) {
+      this(dataDir, /* hostRoot= */ Path.of("/"), /* mtx= */ null, /* hostPollMillis= */ null);
+    }
+  }
+
   private static final Logger LOG = LoggerFactory.getLogger(HostSampler.class);
   private static final long SYSTEM_INTERVAL_MILLIS = 15_000;
 
@@ -48,25 +60,23 @@ public final class HostSampler {
     this.collector = collector;
   }
 
-  /// Starts the samplers of all groups, configured by `dataDir`, `hostRoot`, `mtx` and
-  /// `hostPollMillis`.
-  public static List<HostSampler> startAll(Vertx vertx, RuntimeEnvironment env, JsonObject config) {
-    var root = Path.of(config.getString("hostRoot", "/"));
-    var mtx = config.getString("mtx");
-    var system =
-        new HostSampler(
-            vertx, env, "system", new SystemCollector(Path.of(config.getString("dataDir", "."))));
+  /// Starts the samplers of all groups.
+  public static List<HostSampler> startAll(Vertx vertx, RuntimeEnvironment env, Settings settings) {
+    var root = settings.hostRoot();
+    var mtx = settings.mtx();
+    var system = new HostSampler(vertx, env, "system", new SystemCollector(settings.dataDir()));
     var scst = new HostSampler(vertx, env, "scst", new ScstCollector(root));
     var tape = new HostSampler(vertx, env, "tape", new TapeCollector(root, mtx));
     var vtl = new HostSampler(vertx, env, "vtl", new VtlCollector(root, mtx));
     // Loading OSHI would slow down startup, so it waits for the first interval or request.
     env.every(
-        Duration.ofMillis(config.getLong("hostPollMillis", SYSTEM_INTERVAL_MILLIS)),
+        Duration.ofMillis(requireNonNullElse(settings.hostPollMillis(), SYSTEM_INTERVAL_MILLIS)),
         system::sample);
     for (var sampler : List.of(scst, tape, vtl)) {
       sampler.sample();
       env.every(
-          Duration.ofMillis(config.getLong("hostPollMillis", HARDWARE_INTERVAL_MILLIS)),
+          Duration.ofMillis(
+              requireNonNullElse(settings.hostPollMillis(), HARDWARE_INTERVAL_MILLIS)),
           sampler::sample);
     }
     return List.of(system, scst, tape, vtl);

@@ -23,15 +23,4 @@ public record DataPathConfig(
   public static final DataPathConfig DEFAULT =
       new DataPathConfig(
           1L << 30, 2_000, 30_000, 200, 1_000, ErasureGeometry.SMALL_SEGMENT_BYTES, 30_000);
-
-  public DataPathConfig withoutPacks() {
-    return new DataPathConfig(
-        maxSegmentBytes,
-        stallMillis,
-        stallFailMillis,
-        stragglerMillis,
-        slowReadMillis,
-        -1,
-        commitMillis);
-  }
 }

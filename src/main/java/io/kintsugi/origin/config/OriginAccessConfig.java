@@ -1,9 +1,6 @@
 package io.kintsugi.origin.config;
 
-import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// @param allowedRoots where origins may be added at run time; null for anywhere
 /// @param credentialDirs where the credential files of origins added at run time may be
 /// @param codePaths the launcher's directory, the class path and the JDK
-record OriginAccessConfig(
+public record OriginAccessConfig(
     @Nullable Path dataDir,
     List<Path> nodeFiles,
     @Nullable List<Path> allowedRoots,
@@ -43,17 +40,11 @@ record OriginAccessConfig(
           "tls",
           "tls-store");
 
-  static OriginAccessConfig parse(JsonObject config) {
-    var dataDir = config.getString("dataDir");
-    var nodeFiles = new ArrayList<>(paths(config.getJsonArray("nodeFiles")));
-    nodeFiles.add(Path.of(config.getString("keyFile")).toAbsolutePath());
-    var allowedRoots = config.getJsonArray("allowedRoots");
-    return new OriginAccessConfig(
-        dataDir == null ? null : Path.of(dataDir),
-        nodeFiles,
-        allowedRoots == null ? null : paths(allowedRoots),
-        paths(config.getJsonArray("credentialDirs")),
-        paths(config.getJsonArray("codePaths")));
+  public OriginAccessConfig {
+    nodeFiles = toAbsolute(nodeFiles);
+    allowedRoots = allowedRoots == null ? null : toAbsolute(allowedRoots);
+    credentialDirs = toAbsolute(credentialDirs);
+    codePaths = toAbsolute(codePaths);
   }
 
   /// Returns the node's own parts of the data directory. Each may be a link to another disk.
@@ -61,9 +52,7 @@ record OriginAccessConfig(
     return dataDir == null ? List.of() : DATA_PARTS.stream().map(dataDir::resolve).toList();
   }
 
-  private static List<Path> paths(@Nullable JsonArray texts) {
-    return texts == null
-        ? List.of()
-        : texts.stream().map(text -> Path.of(text.toString()).toAbsolutePath()).toList();
+  private static List<Path> toAbsolute(List<Path> paths) {
+    return paths.stream().map(Path::toAbsolutePath).toList();
   }
 }

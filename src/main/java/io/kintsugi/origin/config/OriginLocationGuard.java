@@ -10,7 +10,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.SecretFileReader;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.OriginMarker;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -62,12 +61,12 @@ public final class OriginLocationGuard {
 
   private volatile OriginAccessConfig config;
 
-  public OriginLocationGuard(JsonObject config) {
-    this.config = OriginAccessConfig.parse(config);
+  public OriginLocationGuard(OriginAccessConfig config) {
+    this.config = config;
   }
 
-  public void reconfigure(JsonObject reloaded) {
-    config = OriginAccessConfig.parse(reloaded);
+  public void reconfigure(OriginAccessConfig reloaded) {
+    config = reloaded;
   }
 
   /// Checks a definition from the API. Fails with CONFLICT if its location is not permitted, and

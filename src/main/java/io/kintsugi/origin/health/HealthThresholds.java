@@ -1,8 +1,10 @@
 package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginKind;
-import io.vertx.core.json.JsonObject;
+import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.origin.config.OriginConfig.ThresholdChange;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /// The thresholds that determine the health of one kind of origin.
 ///
@@ -45,36 +47,38 @@ public record HealthThresholds(
     return kind == OriginKind.LOCAL ? LOCAL : REMOTE;
   }
 
-  /// Overrides the defaults with `health.remote` (unless the kind is `local`) and then with
-  /// `health.<kind>` from the verticle's configuration.
-  public static HealthThresholds parse(JsonObject config, OriginKind kind) {
-    var defaults = forKind(kind);
-    var health = config.getJsonObject("health", new JsonObject());
-    var overrides = new JsonObject();
-    if (!defaults.equals(LOCAL)) {
-      overrides.mergeIn(health.getJsonObject("remote", new JsonObject()));
-    }
-    overrides.mergeIn(health.getJsonObject(kind.label(), new JsonObject()));
-    return new HealthThresholds(
-        (int) parsePositive(overrides, "fall", defaults.fall()),
-        (int) parsePositive(overrides, "rise", defaults.rise()),
-        parseMillis(overrides, "calmMillis", defaults.cooldown()),
-        parseMillis(overrides, "calmMaxMillis", defaults.maxCooldown()),
-        parseMillis(overrides, "forgetMillis", defaults.ejectionDecay()),
-        parseMillis(overrides, "slowMillis", defaults.slowThreshold()),
-        parseMillis(overrides, "recheckMillis", defaults.recheckInterval()));
+  /// Overrides the defaults with `health.remote` (unless the kind is `local`), then with the kind's
+  /// unhealthy threshold, and then with `health.<kind>`.
+  public static HealthThresholds of(OriginConfig config, OriginKind kind) {
+    var health = config.tuning().health();
+    var base = forKind(kind).with(kind == OriginKind.LOCAL ? null : health.get("remote"));
+    var fall = config.unhealthyThresholds().get(kind.label());
+    return base.with(new ThresholdChange(fall, null, null, null, null, null, null))
+        .with(health.get(kind.label()));
   }
 
-  private static Duration parseMillis(JsonObject overrides, String key, Duration defaultValue) {
-    return Duration.ofMillis(parsePositive(overrides, key, defaultValue.toMillis()));
+  private HealthThresholds with(@Nullable ThresholdChange change) {
+    return change == null
+        ? this
+        : new HealthThresholds(
+            (int) choose("fall", change.fall(), fall),
+            (int) choose("rise", change.rise(), rise),
+            choose("calmMillis", change.calmMillis(), cooldown),
+            choose("calmMaxMillis", change.calmMaxMillis(), maxCooldown),
+            choose("forgetMillis", change.forgetMillis(), ejectionDecay),
+            choose("slowMillis", change.slowMillis(), slowThreshold),
+            choose("recheckMillis", change.recheckMillis(), recheckInterval));
   }
 
-  private static long parsePositive(JsonObject overrides, String key, long defaultValue) {
-    long value = overrides.getLong(key, defaultValue);
-    if (value <= 0) {
-      throw new IllegalArgumentException("health: " + key + " must be positive");
+  private static Duration choose(String name, @Nullable Long millis, Duration current) {
+    return Duration.ofMillis(choose(name, millis, current.toMillis()));
+  }
+
+  private static long choose(String name, @Nullable Number changed, long current) {
+    if (changed != null && changed.longValue() <= 0) {
+      throw new IllegalArgumentException("health: " + name + " must be positive");
     }
-    return value;
+    return changed == null ? current : changed.longValue();
   }
 
   /// Randomizes a delay so that probes do not synchronize.

@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -58,12 +59,12 @@ final class DiskIdentifier {
       RuntimeEnvironment env,
       Vertx vertx,
       KeyRing keys,
-      @Nullable String dataDirectory,
+      @Nullable Path dataDirectory,
       boolean recovering) {
     this.env = env;
     this.vertx = vertx;
     this.keys = keys;
-    this.dataDirectory = dataDirectory;
+    this.dataDirectory = Objects.toString(dataDirectory, null);
     this.recovering = recovering;
   }
 

@@ -2,9 +2,9 @@ package io.kintsugi.origin.registry;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.origin.config.OriginConfig;
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -20,5 +20,5 @@ public interface HostedOrigin extends Deployable {
   void setProbeInterval(Duration interval);
 
   /// Applies the probe timeout and health thresholds of the feature's configuration.
-  void reconfigure(JsonObject config);
+  void reconfigure(OriginConfig config);
 }

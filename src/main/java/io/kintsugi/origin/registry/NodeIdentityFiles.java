@@ -52,9 +52,9 @@ final class NodeIdentityFiles {
     }
   }
 
-  NodeIdentityFiles(Vertx vertx, @Nullable String dataDirectory) {
+  NodeIdentityFiles(Vertx vertx, @Nullable Path dataDirectory) {
     this.vertx = vertx;
-    this.dataDirectory = dataDirectory == null ? null : Path.of(dataDirectory);
+    this.dataDirectory = dataDirectory;
   }
 
   boolean hasDataDirectory() {

@@ -24,6 +24,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.PeerEvent;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.registry.ClusterDiskLocator.Survey;
 import io.kintsugi.origin.registry.DiskAssignmentPolicy.Accepted;
 import io.kintsugi.origin.registry.DiskAssignmentPolicy.Obstacle;
@@ -35,7 +36,6 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -142,12 +142,10 @@ public final class OriginDirectory {
   /// The origins that no other node can take before the deadline.
   private record Claims(Set<String> ids, long expiresAtNanos) {}
 
-  /// @param config the verticle's configuration, with the optional keys `dataDir`, `zone` and
-  ///   `offline`
   public OriginDirectory(
       RuntimeEnvironment env,
       Vertx vertx,
-      JsonObject config,
+      OriginConfig config,
       KeyRing keys,
       OriginRegistry registry,
       Runnable onStateChanged) {
@@ -156,12 +154,12 @@ public final class OriginDirectory {
     context = vertx.getOrCreateContext();
     this.registry = registry;
     this.onStateChanged = onStateChanged;
-    files = new NodeIdentityFiles(vertx, config.getString("dataDir"));
-    offline = config.getBoolean("offline", false);
-    diskIdentifier = new DiskIdentifier(env, vertx, keys, config.getString("dataDir"), offline);
+    files = new NodeIdentityFiles(vertx, config.access().dataDir());
+    offline = config.offline();
+    diskIdentifier = new DiskIdentifier(env, vertx, keys, config.access().dataDir(), offline);
     diskLocator = new ClusterDiskLocator(env, keys, files, registry);
-    clustered = config.getBoolean("clustered", env.bus().isClustered());
-    zone = config.getString("zone");
+    clustered = config.clustered();
+    zone = config.zone();
   }
 
   /// Claims and deploys this node's origins. Fails with CONFLICT, before it changes the directory,

@@ -31,11 +31,8 @@ import io.kintsugi.origin.config.OriginDefinitionMerger;
 import io.kintsugi.origin.config.OriginLocationGuard;
 import io.kintsugi.origin.config.OriginLocationGuard.Backend;
 import io.kintsugi.origin.config.OriginLocationGuard.KnownOrigins;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -69,6 +66,7 @@ public final class OriginRegistry {
   /// Creates the host verticle of one origin.
   public interface HostFactory {
     HostedOrigin create(
+        OriginConfig config,
         OriginConfig.LiveConfig liveConfig,
         StorageDriver driver,
         Consumer<OriginState> stateListener);
@@ -76,7 +74,7 @@ public final class OriginRegistry {
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
-  private JsonObject config;
+  private OriginConfig config;
   private final DriverFactory driverFactory;
   private final CredentialCipher cipher;
   private final HostFactory hostFactory;
@@ -95,7 +93,7 @@ public final class OriginRegistry {
   public OriginRegistry(
       RuntimeEnvironment env,
       Vertx vertx,
-      JsonObject config,
+      OriginConfig config,
       DriverFactory driverFactory,
       KeyRing keys,
       HostFactory hostFactory,
@@ -106,7 +104,7 @@ public final class OriginRegistry {
     this.driverFactory = driverFactory;
     this.cipher = new CredentialCipher(keys);
     this.hostFactory = hostFactory;
-    this.guard = new OriginLocationGuard(config);
+    this.guard = new OriginLocationGuard(config.access());
     this.onStateChanged =
         () -> {
           refreshKnownOrigins();
@@ -182,15 +180,13 @@ public final class OriginRegistry {
   /// Completes with a warning if the origin's disk seems not to be mounted, and otherwise with
   /// none.
   Future<Optional<String>> findMountWarning(String id) {
-    var dataDir = config.getString("dataDir");
+    var dataDir = config.access().dataDir();
     var origins = reachableDefinitions().toList();
     return dataDir == null
         ? Future.succeededFuture(Optional.empty())
         : vertx
             .executeBlocking(
-                () ->
-                    Optional.ofNullable(MountCheck.findWarnings(origins, Path.of(dataDir)).get(id)),
-                false)
+                () -> Optional.ofNullable(MountCheck.findWarnings(origins, dataDir).get(id)), false)
             .map(Objects::requireNonNull);
   }
 
@@ -378,9 +374,9 @@ public final class OriginRegistry {
   }
 
   /// Passes a reloaded configuration of the feature to current and future hosts.
-  public void reconfigureHosts(JsonObject reloaded) {
+  public void reconfigureHosts(OriginConfig reloaded) {
     config = reloaded;
-    guard.reconfigure(reloaded);
+    guard.reconfigure(reloaded.access());
     entries.values().forEach(entry -> entry.reconfigure(reloaded));
   }
 
@@ -452,7 +448,7 @@ public final class OriginRegistry {
 
   /// Makes a stored path absolute, without regard to where the disk was found.
   DefinitionRow resolveStoredPath(DefinitionRow row) {
-    var definition = OriginDefinitionMerger.resolve(row.definition(), config.getString("dataDir"));
+    var definition = OriginDefinitionMerger.resolve(row.definition(), dataDirText());
     return new DefinitionRow(definition, row.wrappedSecrets(), row.version());
   }
 
@@ -487,7 +483,11 @@ public final class OriginRegistry {
   }
 
   OriginDefinition toStoredForm(OriginDefinition definition) {
-    return OriginDefinitionMerger.relativize(definition, config.getString("dataDir"));
+    return OriginDefinitionMerger.relativize(definition, dataDirText());
+  }
+
+  private @Nullable String dataDirText() {
+    return Objects.toString(config.access().dataDir(), null);
   }
 
   private static Set<String> ids(OriginRows rows, boolean removed) {
@@ -722,6 +722,7 @@ public final class OriginRegistry {
     int generation = entry.nextGeneration();
     var host =
         hostFactory.create(
+            config,
             liveConfig,
             driver,
             state -> {
@@ -729,7 +730,7 @@ public final class OriginRegistry {
               onStateChanged.run();
             });
     return vertx
-        .deployVerticle(host, new DeploymentOptions().setConfig(config))
+        .deployVerticle(host)
         .onSuccess(deploymentId -> {
           entry.onDeployed(host, deploymentId);
           entry.reconfigure(config);

@@ -10,9 +10,9 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.OriginLocationGuard.Backend;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -163,7 +163,7 @@ final class OriginRegistryEntry {
     }
   }
 
-  void reconfigure(JsonObject config) {
+  void reconfigure(OriginConfig config) {
     if (host != null) {
       host.reconfigure(config);
     }

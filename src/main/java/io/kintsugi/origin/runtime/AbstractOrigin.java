@@ -7,7 +7,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.health.CircuitBreakerGroup;
@@ -22,7 +21,6 @@ import io.kintsugi.origin.io.IoTask;
 import io.kintsugi.origin.io.OriginIoExecutor;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
-import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -46,19 +44,19 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
 
   AbstractOrigin(
       Context context,
+      RuntimeEnvironment env,
       OriginConfig config,
       OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       Consumer<OriginState> listener) {
     this.liveConfig = liveConfig;
     this.driver = driver;
-    var json = Objects.requireNonNull(context.config());
-    env = VertxEnvironment.of(context.owner(), json);
+    this.env = env;
     var id = liveConfig.id();
     var timeout = config.operationTimeout();
-    var thresholds = HealthThresholds.parse(json, liveConfig.kind());
+    var thresholds = HealthThresholds.of(config, liveConfig.kind());
     var breakers = new CircuitBreakerGroup(context.owner(), env, id, thresholds.slowThreshold());
-    ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.threads());
+    ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.tuning().threads());
     probeExecutor = new OriginIoExecutor(env, context, id, "probe", timeout, 1);
     capabilities = new OriginCapabilities(ioExecutor, probeExecutor, breakers);
     var monitor =

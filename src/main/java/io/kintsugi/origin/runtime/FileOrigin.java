@@ -15,6 +15,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -63,11 +64,12 @@ public final class FileOrigin extends AbstractOrigin {
 
   public FileOrigin(
       Context context,
+      RuntimeEnvironment env,
       OriginConfig config,
       OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       Consumer<OriginState> listener) {
-    super(context, config, liveConfig, driver, listener);
+    super(context, env, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
     overwrites = new OverwriteLog(driver);
     pager = new DirectoryPager(driver, env::nanos);

@@ -85,12 +85,13 @@ public final class ShardOrigin extends AbstractOrigin {
 
   public ShardOrigin(
       Context context,
+      RuntimeEnvironment env,
       OriginConfig config,
       OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       KeyRing keys,
       Consumer<OriginState> listener) {
-    super(context, config, liveConfig, driver, listener);
+    super(context, env, config, liveConfig, driver, listener);
     this.keys = keys;
     initializer = new OriginInitializer(env, config, liveConfig, keys, driver, probeExecutor);
     directorySync = new DirectorySyncBatcher(this, driver);

@@ -20,17 +20,19 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /// Admits event clients and connects them to the event sources.
-///
-/// Configuration, under `events`:
-/// - `pingMillis`: the WebSocket ping interval (30,000); a client is stale after two intervals
-/// - `maxClients`: the limit per verticle instance (2,000)
 public final class EventGateway {
+  /// The limits on event clients.
+  ///
+  /// @param pingMillis the WebSocket ping interval; a client is stale after two intervals
+  /// @param maxClients the limit per verticle instance
+  public record Settings(long pingMillis, int maxClients) {
+    public static final Settings DEFAULT = new Settings(30_000, 2_000);
+  }
+
   /// Clients send only pings and subscriptions.
   static final int MAX_MESSAGE_BYTES = 16 * 1024;
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
-  private static final long DEFAULT_PING_MILLIS = 30_000;
-  private static final int DEFAULT_MAX_CLIENTS = 2_000;
 
   private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
@@ -40,12 +42,11 @@ public final class EventGateway {
   private boolean stopping;
 
   public EventGateway(
-      Vertx vertx, RuntimeEnvironment env, TokenAuthenticator authenticator, JsonObject config) {
+      Vertx vertx, RuntimeEnvironment env, TokenAuthenticator authenticator, Settings settings) {
     this.env = env;
     this.authenticator = authenticator;
-    var settings = config.getJsonObject("events", new JsonObject());
-    var pingInterval = Duration.ofMillis(settings.getLong("pingMillis", DEFAULT_PING_MILLIS));
-    maxClients = settings.getInteger("maxClients", DEFAULT_MAX_CLIENTS);
+    var pingInterval = Duration.ofMillis(settings.pingMillis());
+    maxClients = settings.maxClients();
     webSockets = new WebSocketEventEndpoint(env, pingInterval, this::admit);
     bridge = new SockJsEventBridge(vertx, authenticator, pingInterval, this::admit);
   }

@@ -1,18 +1,18 @@
 package io.kintsugi.rest.grpc;
 
+import io.kintsugi.common.FeatureVerticle;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.proto.AdminProto;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.web.HttpListeners;
+import io.kintsugi.web.auth.ApiSettings;
 import io.kintsugi.web.auth.TokenAuthenticator;
 import io.kintsugi.web.connection.ConnectionLimiter;
 import io.kintsugi.web.connection.ListenerShare;
 import io.vertx.core.Future;
-import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.json.JsonArray;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.common.WireFormat;
 import io.vertx.grpc.server.GrpcProtocol;
@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 /// Serves the services of `admin.proto`.
 ///
 /// The protobuf classes are loaded on the first call, so that they do not delay the node's start.
-public final class GrpcVerticle extends VerticleBase {
+public final class GrpcVerticle extends FeatureVerticle<ApiSettings> {
   private static final Logger LOG = LoggerFactory.getLogger(GrpcVerticle.class);
   private static final int SERVER_ERROR = 500;
 
@@ -36,18 +36,16 @@ public final class GrpcVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var env = VertxEnvironment.of(vertx, config());
-    var authenticator = new TokenAuthenticator(env, config());
-    var hosts =
-        config().getJsonArray("hosts", JsonArray.of("127.0.0.1")).stream()
-            .map(String.class::cast)
-            .toList();
+    var env = createEnvironment();
+    var authenticator = new TokenAuthenticator(env, settings());
+    var listener = settings().listener();
+    var hosts = listener.hosts();
     var options = new HttpServerOptions().setMetricsName("grpc");
     var connections =
         ConnectionLimiter.monitored(
             env,
             options.getHttp1Config(),
-            ListenerShare.GRPC.limits(config(), context.getInstanceCount()));
+            ListenerShare.GRPC.limits(listener, context.getInstanceCount()));
     return ApiContract.load(vertx)
         .compose(contract ->
             new HttpListeners(
@@ -58,7 +56,7 @@ public final class GrpcVerticle extends VerticleBase {
                     request -> handle(request, env, authenticator, contract),
                     HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
                 .limitedBy(connections)
-                .listen("grpc", config().getInteger("port", 0)))
+                .listen("grpc", listener.port()))
         .onSuccess(port -> LOG.info("gRPC API listening: port={} hosts={}", port, hosts));
   }
 
@@ -117,9 +115,7 @@ public final class GrpcVerticle extends VerticleBase {
     }
     var created = GrpcServer.server(vertx, options);
     var file = AdminProto.getDescriptor();
-    var dispatcher =
-        new GrpcCallDispatcher(
-            env, authenticator, contract, config().getString("version", "unknown"));
+    var dispatcher = new GrpcCallDispatcher(env, authenticator, contract, BuildVersion.TEXT);
     dispatcher.register(created, file);
     new GrpcReflectionHandler(file).register(created, dispatcher);
     return created;

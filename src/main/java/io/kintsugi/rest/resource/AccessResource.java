@@ -53,14 +53,15 @@ public final class AccessResource {
   private final RuntimeEnvironment env;
 
   /// The policies of the users that this node's configuration declares, by user.
-  private final JsonObject declaredUsers;
+  private final Map<String, List<String>> declaredUsers;
 
-  private final JsonArray declaredKeys;
+  private final List<String> declaredKeys;
 
-  public AccessResource(RuntimeEnvironment env, JsonObject config) {
+  public AccessResource(
+      RuntimeEnvironment env, Map<String, List<String>> declaredUsers, List<String> declaredKeys) {
     this.env = env;
-    declaredUsers = config.getJsonObject("declaredUsers", new JsonObject());
-    declaredKeys = config.getJsonArray("declaredKeys", new JsonArray());
+    this.declaredUsers = declaredUsers;
+    this.declaredKeys = declaredKeys;
   }
 
   public List<RestRoute> routes() {
@@ -246,7 +247,7 @@ public final class AccessResource {
         .put("policies", new JsonArray(user.identity().policies()))
         .put("has_password", user.hasPassword())
         .put("declared", declaredUsers.containsKey(user.name()))
-        .put("declared_policies", declaredUsers.getJsonArray(user.name(), new JsonArray()))
+        .put("declared_policies", new JsonArray(declaredUsers.getOrDefault(user.name(), List.of())))
         .put("created_at", ResponseEnvelope.time(user.created()));
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.rest.resource;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.config.S3ProtocolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.rest.support.RestResponse;
@@ -23,8 +24,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Tells a caller what an S3 client needs to connect: the URL, the region and whom to trust.
-///
-/// The configuration of the REST verticle may hold `s3Region`, `s3Domain` and `s3BehindTlsProxy`.
 public final class S3EndpointResource {
   private static final String DEFAULT_REGION = "us-east-1";
   private static final int PEM_LINE_LENGTH = 64;
@@ -33,11 +32,14 @@ public final class S3EndpointResource {
   private static final List<Integer> HOST_NAME_TAGS = List.of(2, 7);
 
   private final HttpServerRegistry servers;
-  private final JsonObject config;
+  private final TrustedProxies proxies;
+  private final S3ProtocolConfig s3;
 
-  public S3EndpointResource(HttpServerRegistry servers, JsonObject config) {
+  public S3EndpointResource(
+      HttpServerRegistry servers, TrustedProxies proxies, S3ProtocolConfig s3) {
     this.servers = servers;
-    this.config = config;
+    this.proxies = proxies;
+    this.s3 = s3;
   }
 
   public List<RestRoute> routes() {
@@ -54,22 +56,21 @@ public final class S3EndpointResource {
           FailureCode.NOT_FOUND, "This node does not serve S3. Ask a node that does.");
     }
     var listeners =
-        new Listeners(
-            request.localAddress().port(), s3Port, request.isSSL(), config.getString("s3Domain"));
+        new Listeners(request.localAddress().port(), s3Port, request.isSSL(), s3.domain());
     var guess = S3EndpointGuess.of(approachOf(request), listeners);
     return new JsonObject()
         .put("url", guess.url())
         .put("direct", guess.direct())
-        .put("region", requireNonNullElse(config.getString("s3Region"), DEFAULT_REGION))
+        .put("region", requireNonNullElse(s3.region(), DEFAULT_REGION))
         .put("certificate", describe(servers.certificateChain()));
   }
 
   private Approach approachOf(HttpServerRequest request) {
-    var client = TrustedProxies.fromConfig(config).clientOf(request);
+    var client = proxies.clientOf(request);
     // Any proxy is believed here, because the result is only advice to its own client.
     boolean secure =
         client.secure()
-            || config.getBoolean("s3BehindTlsProxy", false)
+            || s3.behindTlsProxy()
             || "https".equals(request.getHeader("X-Forwarded-Proto"));
     var authority = request.authority();
     var host = authority == null ? request.localAddress().hostAddress() : authority.host();

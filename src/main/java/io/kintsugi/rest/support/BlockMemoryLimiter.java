@@ -1,14 +1,18 @@
 package io.kintsugi.rest.support;
 
-import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Promise;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.RoutingContext;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -24,15 +28,23 @@ public final class BlockMemoryLimiter {
 
   private static final long OVERHEAD_BYTES = 64 << 10;
 
-  private final MemoryLimiter limiter;
+  private static final Duration MAX_WAIT = Duration.ofSeconds(2);
+  private static final int MAX_WAITERS = 1_000;
+
+  record Reservation(long costBytes, Promise<Void> granted) {}
+
+  private final RuntimeEnvironment env;
+  private final ArrayDeque<Reservation> waiting = new ArrayDeque<>();
+  private final Set<Reservation> admitted = new HashSet<>();
   private final long budgetBytes;
   private final BiConsumer<RoutingContext, KintsugiException> rejectHandler;
+  private long usedBytes;
 
   public BlockMemoryLimiter(
       RuntimeEnvironment env,
       long budgetBytes,
       BiConsumer<RoutingContext, KintsugiException> rejectHandler) {
-    limiter = new MemoryLimiter(env, budgetBytes);
+    this.env = env;
     this.budgetBytes = budgetBytes;
     this.rejectHandler = rejectHandler;
   }
@@ -44,8 +56,9 @@ public final class BlockMemoryLimiter {
       context.next();
       return;
     }
-    var permit = limiter.acquire(cost);
-    RestRequest.onFinished(context, () -> limiter.cancel(permit));
+    var reservation = reserve(cost);
+    var permit = reservation.granted().future();
+    RestRequest.onFinished(context, () -> release(reservation));
     if (permit.succeeded()) {
       context.next();
       return;
@@ -57,6 +70,53 @@ public final class BlockMemoryLimiter {
           context.request().resume();
         })
         .onFailure(_ -> reject(context));
+  }
+
+  /// An oversized request is capped, so that it can run alone.
+  Reservation reserve(long requestedBytes) {
+    var reservation = new Reservation(Math.min(requestedBytes, budgetBytes), Promise.promise());
+    if (waiting.size() >= MAX_WAITERS) {
+      reservation.granted().fail("Too many requests are waiting");
+      return reservation;
+    }
+    waiting.add(reservation);
+    admitWaiting();
+    if (!admitted.contains(reservation)) {
+      var timer =
+          env.after(
+              MAX_WAIT,
+              () -> {
+                if (waiting.remove(reservation)) {
+                  reservation.granted().fail("No memory became free");
+                  admitWaiting();
+                }
+              });
+      reservation.granted().future().onSuccess(_ -> timer.cancel());
+    }
+    return reservation;
+  }
+
+  /// Frees the memory, or leaves the queue. Can be repeated.
+  void release(Reservation reservation) {
+    if (admitted.remove(reservation)) {
+      usedBytes -= reservation.costBytes();
+    } else {
+      waiting.remove(reservation);
+    }
+    admitWaiting();
+  }
+
+  long usedBytes() {
+    return usedBytes;
+  }
+
+  private void admitWaiting() {
+    while (!waiting.isEmpty() && usedBytes + waiting.getFirst().costBytes() <= budgetBytes) {
+      var next = waiting.remove();
+      admitted.add(next);
+      usedBytes += next.costBytes();
+      next.granted().complete();
+    }
   }
 
   private static long costBytes(RoutingContext context) {

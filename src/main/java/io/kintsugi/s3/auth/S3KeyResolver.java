@@ -1,7 +1,6 @@
 package io.kintsugi.s3.auth;
 
 import io.kintsugi.contract.access.AccessContract;
-import io.kintsugi.contract.access.AccessContract.ConfiguredCredentials;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -27,14 +26,10 @@ public final class S3KeyResolver {
                     .request(AccessContract.FIND_S3_KEY, new FindS3Key(accessKey))
                     .map(key -> new S3Credentials(key.principal(), key.secretKey())));
     temporary = new TemporaryKeyResolver(env, this::resolve);
-    env.bus().subscribe(AccessContract.CONFIGURATION_RELOADED, this::replaceConfiguredKey);
   }
 
-  private void replaceConfiguredKey(ConfiguredCredentials credentials) {
-    configured =
-        credentials.accessKey() == null || credentials.secretKey() == null
-            ? null
-            : new S3Credentials(credentials.accessKey(), credentials.secretKey());
+  public void setConfiguredKey(@Nullable S3Credentials key) {
+    configured = key;
   }
 
   Future<S3Credentials> resolve(S3KeyRef key) {

@@ -30,7 +30,6 @@ import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.json.JsonObject;
 import java.time.temporal.ChronoUnit;
 import java.util.EnumMap;
 import java.util.Map;
@@ -58,13 +57,10 @@ public final class TokenAuthenticator {
   private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
 
   /// Creates the authenticator of the calling verticle.
-  ///
-  /// @param config the verticle's configuration. Loopback is trusted only if `mode` is `dev`;
-  ///   `rateLimits` maps a [RateLimitClass] to its requests per minute.
-  public TokenAuthenticator(RuntimeEnvironment env, JsonObject config) {
+  public TokenAuthenticator(RuntimeEnvironment env, ApiSettings settings) {
     this.env = env;
-    trustsLoopback = "dev".equals(config.getString("mode"));
-    proxies = TrustedProxies.fromConfig(config);
+    trustsLoopback = settings.trustsLoopback();
+    proxies = new TrustedProxies(settings.listener().trustedProxies(), false);
     throttle = new FailedLoginThrottle(env);
     tokens =
         CredentialCache.create(
@@ -84,14 +80,10 @@ public final class TokenAuthenticator {
             env,
             MAX_CACHED_LINKS,
             secret -> env.bus().request(ShareLinkContract.OPEN_SHARE_LINK, new ShareLink(secret)));
-    var configured = config.getJsonObject("rateLimits", new JsonObject());
     for (var limitClass : RateLimitClass.values()) {
-      int perMinute = configured.getInteger(limitClass.label(), limitClass.defaultPerMinute());
-      if (perMinute < 1) {
-        throw new IllegalArgumentException(
-            "rateLimits." + limitClass.label() + " must be at least 1, not " + perMinute);
-      }
-      limits.put(limitClass, perMinute);
+      limits.put(
+          limitClass,
+          settings.rateLimits().getOrDefault(limitClass, limitClass.defaultPerMinute()));
     }
   }
 

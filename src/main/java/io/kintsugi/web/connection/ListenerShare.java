@@ -2,9 +2,9 @@ package io.kintsugi.web.connection;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.kintsugi.core.MemoryBudgets;
-import io.vertx.core.json.JsonObject;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.List;
 
 /// Divides the connections, request memory and input buffers of a process among its listeners. The
 /// shares are fixed, so that a flood on one port takes nothing from the others.
@@ -16,8 +16,6 @@ public enum ListenerShare {
 
   private static final int TOTAL_PARTS = 16;
 
-  private static final long DEFAULT_IDLE_MILLIS = 120_000;
-
   private final int connectionParts;
   private final int memoryParts;
   private final int defaultMaxConnections;
@@ -28,38 +26,28 @@ public enum ListenerShare {
     this.defaultMaxConnections = defaultMaxConnections;
   }
 
-  public int defaultMaxConnections() {
-    return defaultMaxConnections;
-  }
-
-  /// Returns the listener's part of [MemoryBudgets#requestHeadBytes].
-  public long requestMemoryBytes() {
-    return memoryShare(MemoryBudgets.PROCESS.requestHeadBytes());
-  }
-
-  /// Reads `maxConnections`, `requestMemoryBytes` and `idleMillis` from a verticle's configuration.
-  public ConnectionLimiter.Limits limits(JsonObject config, int instances) {
-    return limits(
-        config.getInteger("maxConnections", defaultMaxConnections),
-        config.getLong("requestMemoryBytes", requestMemoryBytes()),
-        Duration.ofMillis(config.getLong("idleMillis", DEFAULT_IDLE_MILLIS)),
-        instances);
+  /// Returns the default settings, with the listener's part of [MemoryBudgets#requestHeadBytes].
+  public ListenerSettings settings(List<String> hosts, int port, List<String> trustedProxies) {
+    long memoryBytes = memoryShare(MemoryBudgets.PROCESS.requestHeadBytes());
+    long idleMillis = this == S3 ? 60_000 : 120_000;
+    return new ListenerSettings(
+        hosts, port, trustedProxies, defaultMaxConnections, memoryBytes, idleMillis);
   }
 
   /// Returns the limits of one of the listener's instances.
-  public ConnectionLimiter.Limits limits(
-      int maxConnections, long requestMemoryBytes, Duration idleTimeout, int instances) {
+  public ConnectionLimiter.Limits limits(ListenerSettings settings, int instances) {
     long descriptors =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
             ? system.getMaxFileDescriptorCount()
             : Integer.MAX_VALUE;
     long connections =
-        Math.min(maxConnections, affordableConnections(descriptors, MemoryBudgets.PROCESS));
+        Math.min(
+            settings.maxConnections(), affordableConnections(descriptors, MemoryBudgets.PROCESS));
     return new ConnectionLimiter.Limits(
         (int) Math.ceilDiv(connections, instances),
-        requestMemoryBytes / instances,
+        settings.requestMemoryBytes() / instances,
         memoryShare(MemoryBudgets.PROCESS.offHeapInputBytes()) / instances,
-        idleTimeout);
+        Duration.ofMillis(settings.idleMillis()));
   }
 
   /// All listeners together get at most half of the file descriptors, so that origins and the

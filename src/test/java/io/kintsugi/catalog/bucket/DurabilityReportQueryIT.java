@@ -16,8 +16,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgPoolFactory;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -33,7 +33,7 @@ class DurabilityReportQueryIT {
     try (var catalog = new CatalogFixture();
         var lockHolder = catalog.connect()) {
       catalog.createBucket("aaa");
-      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, new JsonObject()));
+      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS));
       var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
       var db = new Database(pool, time, new CatalogRollbackDetector());
       var query = new DurabilityReportQuery(db, new CounterUpdater(db), time);

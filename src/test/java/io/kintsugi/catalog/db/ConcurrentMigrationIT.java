@@ -7,9 +7,9 @@ import io.kintsugi.sql.FeatureDatabase;
 import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.PgPoolFactory;
 import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -27,15 +27,14 @@ class ConcurrentMigrationIT {
     var database =
         new Database(
             PgPoolFactory.open(vertx, address, 1),
-            VertxEnvironment.of(vertx, JsonObject.of("node", "n1")),
+            VertxEnvironment.of(vertx, TestVerticles.process("n1")),
             new CatalogRollbackDetector());
     assertSurvivesNewColumn("scan_issue", () -> database.query("SELECT * FROM scan_issue"));
   }
 
   @Test
   void featureStatementSurvivesANewColumn(Vertx vertx) throws Exception {
-    var config = JsonObject.of("postgres", address.revealUri());
-    var database = FeatureDatabase.open(vertx, config, "alert", 1).await();
+    var database = FeatureDatabase.open(vertx, address, "alert", 1).await();
     assertSurvivesNewColumn("alert.silence", () -> database.query("SELECT * FROM silence"));
   }
 

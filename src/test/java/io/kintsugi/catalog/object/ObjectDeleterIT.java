@@ -14,7 +14,7 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgPoolFactory;
-import io.vertx.core.json.JsonObject;
+import io.kintsugi.testing.TestVerticles;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
@@ -30,7 +30,7 @@ class ObjectDeleterIT {
       catalog.createBucket("aaa");
       var session = catalog.openSession();
       catalog.put(session, "aaa", "locked");
-      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, new JsonObject()));
+      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS));
       var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
       var deleter =
           new ObjectDeleter(new Database(pool, time, new CatalogRollbackDetector()), time);

@@ -20,9 +20,9 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
@@ -36,7 +36,7 @@ class QuorumCheckTest {
   private static final ErasureLayout LAYOUT = new ErasureLayout(4, 2);
 
   private final Vertx vertx = Vertx.vertx();
-  private final RuntimeEnvironment env = VertxEnvironment.of(vertx, new JsonObject());
+  private final RuntimeEnvironment env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
 
   @AfterEach
   void close() {

@@ -16,9 +16,9 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -31,7 +31,8 @@ import org.junit.jupiter.api.Test;
 /// Tests when `/readyz` fails, and with which reason (D5).
 class ReadinessCheckTest {
   private final Vertx vertx = Vertx.vertx();
-  private final SimulatedTime env = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
+  private final SimulatedTime env =
+      new SimulatedTime(VertxEnvironment.of(vertx, TestVerticles.PROCESS));
   private final ReadinessCheck check = new ReadinessCheck(env);
   private volatile boolean databaseUp = true;
   private volatile boolean stopping;

@@ -15,9 +15,9 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +35,7 @@ class JobCollectorTest {
   }
 
   private static RuntimeEnvironment member(Vertx vertx, String name, String... services) {
-    var env = VertxEnvironment.of(vertx, JsonObject.of("node", name));
+    var env = VertxEnvironment.of(vertx, TestVerticles.process(name));
     var verticles =
         Stream.of(services)
             .map(service -> new VerticleState(service, "", 1, "", false, "deployed", null))

@@ -18,10 +18,10 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 class PeriodicJobTest {
   private final Vertx vertx = Vertx.vertx();
   private final SimulatedTime time =
-      new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
+      new SimulatedTime(VertxEnvironment.of(vertx, TestVerticles.PROCESS));
   private final List<Long> startSeconds = new ArrayList<>();
   private final Promise<Void> slowRun = Promise.promise();
   private Supplier<Future<?>> work = Future::succeededFuture;

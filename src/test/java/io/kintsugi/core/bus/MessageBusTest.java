@@ -9,12 +9,12 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.core.stream.StreamOffer;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.VertxInternal;
-import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
 import io.vertx.junit5.VertxTestContext;
 import java.time.Duration;
@@ -39,7 +39,7 @@ class MessageBusTest {
 
   @Test
   void requestReceivesResponse(Vertx vertx, VertxTestContext test) {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env.bus().handle(ECHO, q -> Future.succeededFuture(new EchoResponse(q.text() + "!")));
     env.bus()
         .request(ECHO, new EchoRequest("hello"))
@@ -53,7 +53,7 @@ class MessageBusTest {
 
   @Test
   void allLocalRequestWaitsForEveryCurrentHandler(Vertx vertx) {
-    var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     var method = ECHO.allLocal();
     var request = new EchoRequest("x");
     assertThatThrownBy(() -> bus.request(method, request).await())
@@ -72,7 +72,7 @@ class MessageBusTest {
 
   @Test
   void failurePreservesCodeMessageAndDetails(Vertx vertx, VertxTestContext test) {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env.bus()
         .handle(
             ECHO,
@@ -94,7 +94,7 @@ class MessageBusTest {
 
   @Test
   void missingHandlerFailsWithUnavailable(Vertx vertx, VertxTestContext test) {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env.bus()
         .request(ECHO, new EchoRequest("x"))
         .onComplete(
@@ -109,7 +109,7 @@ class MessageBusTest {
   @Test
   void responseFollowsStreamedBody(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.bus().handle(COUNT, request -> count(env, request));
       var sink = env.streams().offer();
       var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
@@ -143,7 +143,7 @@ class MessageBusTest {
   @Test
   void abortedBodyFailsHandlerAndCaller(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.bus().handle(COUNT, request -> count(env, request));
       var sink = env.streams().offer();
       var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
@@ -162,7 +162,7 @@ class MessageBusTest {
   @Test
   void bodyAbortedBeforeAcceptFailsHandlerImmediately(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.bus()
           .handle(
               COUNT,
@@ -184,7 +184,7 @@ class MessageBusTest {
 
   @Test
   void throwingHandlerStillResponds(Vertx vertx, VertxTestContext test) {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     env.bus()
         .handle(
             ECHO,
@@ -222,7 +222,7 @@ class MessageBusTest {
     var shortTimeout =
         new RpcMethod<>(COUNT.address(), CountRequest.class, EchoResponse.class, 200);
     vertx.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.bus()
           .handle(
               shortTimeout,
@@ -246,7 +246,7 @@ class MessageBusTest {
   @Test
   void earlyRejectionAbortsBody(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       env.bus()
           .handle(
               COUNT,
@@ -269,7 +269,7 @@ class MessageBusTest {
 
   @Test
   void propagatesTraceToRequestsEventsTimersAndCompute(Vertx vertx, VertxTestContext test) {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     var topic = new Topic<>("test.event.said.v1", EchoRequest.class);
     var eventTrace = Promise.<String>promise();
     env.bus().subscribe(topic, _ -> eventTrace.complete("" + TraceContext.current()));

@@ -14,12 +14,10 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.heal.HealFixture;
-import io.kintsugi.heal.HealVerticle;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -69,10 +67,7 @@ class PackRepairBatchTest {
           stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config = new JsonObject().put("keyFile", keyFile.toString());
-    vertx
-        .deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config))
-        .await(20, SECONDS);
+    vertx.deployVerticle(TestVerticles.heal(keyFile)).await(20, SECONDS);
   }
 
   private List<HealedSegment> awaitBatch() throws InterruptedException {

@@ -10,12 +10,10 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
-import io.kintsugi.heal.HealVerticle;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -60,8 +58,7 @@ class HealCommitBatcherTest {
         services.catalog.queueHeal(
             stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0)));
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX);
-    var options = new DeploymentOptions().setConfig(JsonObject.of("keyFile", keyFile.toString()));
-    vertx.deployVerticle(new HealVerticle(), options).await(20, SECONDS);
+    vertx.deployVerticle(TestVerticles.heal(keyFile)).await(20, SECONDS);
     var outcomes = new ArrayList<HealOutcome>();
     while (outcomes.size() < COUNT) {
       outcomes.add(Objects.requireNonNull(ended.poll(20, SECONDS), "no heal event").outcome());

@@ -9,9 +9,9 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.JournalFileName;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.lang.management.ManagementFactory;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ class SnapshotWriterTest {
 
   @Test
   void writtenPagesDoNotStayOnTheHeap() {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     var heapBytes = new ArrayList<Long>();
     env.bus()
         .handle(

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.origin.OriginFixture;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.json.JsonObject;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -57,16 +60,15 @@ class HealthStateTest {
                     .put("local", new JsonObject().put("fall", 2))
                     .put("sftp", new JsonObject().put("fall", 5))
                     .put("remote", new JsonObject().put("rise", 4).put("slowMillis", 700)));
-    assertThat(HealthThresholds.parse(config, OriginKind.LOCAL).fall()).isEqualTo(2);
-    assertThat(HealthThresholds.parse(config, OriginKind.S3).fall()).isEqualTo(3);
-    assertThat(HealthThresholds.parse(config, OriginKind.S3).rise()).isEqualTo(4);
-    assertThat(HealthThresholds.parse(config, OriginKind.SFTP).fall()).isEqualTo(5);
-    assertThat(HealthThresholds.parse(config, OriginKind.SFTP).rise()).isEqualTo(4);
-    assertThat(HealthThresholds.parse(config, OriginKind.NFS).slowThreshold())
+    assertThat(thresholds(config, OriginKind.LOCAL).fall()).isEqualTo(2);
+    assertThat(thresholds(config, OriginKind.S3).fall()).isEqualTo(3);
+    assertThat(thresholds(config, OriginKind.S3).rise()).isEqualTo(4);
+    assertThat(thresholds(config, OriginKind.SFTP).fall()).isEqualTo(5);
+    assertThat(thresholds(config, OriginKind.SFTP).rise()).isEqualTo(4);
+    assertThat(thresholds(config, OriginKind.NFS).slowThreshold())
         .isEqualTo(Duration.ofMillis(700));
     config.getJsonObject("health").getJsonObject("local").put("fall", 0);
-    assertThatThrownBy(() -> HealthThresholds.parse(config, OriginKind.LOCAL))
-        .hasMessageContaining("fall");
+    assertThatThrownBy(() -> thresholds(config, OriginKind.LOCAL)).hasMessageContaining("fall");
   }
 
   @Test
@@ -148,5 +150,10 @@ class HealthStateTest {
     }
     assertThat(latency.percentileMillis(0.5)).isEqualTo(50);
     assertThat(latency.percentileMillis(0.99)).isEqualTo(99);
+  }
+
+  private static HealthThresholds thresholds(JsonObject overrides, OriginKind kind) {
+    var settings = OriginFixture.settings(List.of(), Path.of("cluster.key"));
+    return HealthThresholds.of(TestVerticles.override(settings, overrides), kind);
   }
 }

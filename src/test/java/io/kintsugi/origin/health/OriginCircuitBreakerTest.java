@@ -6,11 +6,11 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -32,7 +32,7 @@ class OriginCircuitBreakerTest {
   @BeforeEach
   void setUp(Vertx vertx) {
     context = vertx.getOrCreateContext();
-    var env = call(() -> VertxEnvironment.of(vertx, new JsonObject()));
+    var env = call(() -> VertxEnvironment.of(vertx, TestVerticles.PROCESS));
     breaker = new OriginCircuitBreaker(vertx, env, "nas", IoOperationType.READ, SLOW_THRESHOLD);
   }
 

@@ -11,11 +11,11 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -41,7 +41,8 @@ class DrainObstacleSearchTest {
   private final AtomicInteger searches = new AtomicInteger();
   private final SimulatedTime env =
       onContext(() ->
-          Future.succeededFuture(new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()))));
+          Future.succeededFuture(
+              new SimulatedTime(VertxEnvironment.of(vertx, TestVerticles.PROCESS))));
   private final DrainObstacleSearch search = new DrainObstacleSearch(env);
 
   @BeforeEach

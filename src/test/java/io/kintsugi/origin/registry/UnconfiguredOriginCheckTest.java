@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.origin.OriginFixture;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonArray;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
@@ -23,7 +22,7 @@ class UnconfiguredOriginCheckTest {
   void setUp(Vertx vertx) throws Exception {
     fixture = new OriginFixture(vertx, directory);
     fixture.stop(fixture.origin("attic").origin("cellar").start());
-    fixture.with("origins", new JsonArray());
+    fixture.withoutOrigins();
   }
 
   @Test
@@ -42,7 +41,7 @@ class UnconfiguredOriginCheckTest {
     fixture.stop(fixture.origin("cellar").origin("disk-1").start());
     assertThat(fixture.root("disk-1")).exists();
     fixture.catalogEmpty = true;
-    fixture.with("origins", new JsonArray()).origin("disk-2").start();
+    fixture.withoutOrigins().origin("disk-2").start();
     assertThat(fixture.root("disk-2")).exists();
   }
 }

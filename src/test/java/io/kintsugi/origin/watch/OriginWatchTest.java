@@ -12,6 +12,7 @@ import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.ForwardingDriver;
 import io.kintsugi.origin.OriginFixture;
 import io.kintsugi.origin.ShardFiles;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
@@ -245,7 +246,7 @@ class OriginWatchTest {
     var context = vertx.getOrCreateContext();
     var last = new LinkedBlockingQueue<Long>();
     context.runOnContext(_ -> {
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var names = new SelfWriteFilter(env);
       names.trackWrite(own, () -> io.vertx.core.Future.succeededFuture());
       var debouncer = new WatchEventDebouncer(env, names, batches::add);
@@ -273,7 +274,7 @@ class OriginWatchTest {
     vertx
         .getOrCreateContext()
         .runOnContext(_ -> {
-          var env = VertxEnvironment.of(vertx, new JsonObject());
+          var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
           var debouncer = new WatchEventDebouncer(env, new SelfWriteFilter(env), batches::add);
           for (int i = 0; i < WatchEventDebouncer.MAX_NAMES + 10; i++) {
             var name = path(i + 1);

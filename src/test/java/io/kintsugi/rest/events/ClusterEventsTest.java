@@ -7,11 +7,9 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.contract.GcContract;
 import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.rest.RestFixture;
-import io.kintsugi.rest.RestVerticle;
 import io.kintsugi.testing.InProcessCluster;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.WebSocketClient;
 import io.vertx.core.json.JsonObject;
@@ -45,7 +43,7 @@ class ClusterEventsTest {
       for (var round : List.of("first", "last")) {
         for (int i = 0; i < nodes.size(); i++) {
           expected.add(round + i);
-          VertxEnvironment.of(nodes.get(i), new JsonObject())
+          VertxEnvironment.of(nodes.get(i), TestVerticles.PROCESS)
               .bus()
               .publish(GcContract.SAFE_MODE_CHANGED, new SafeModeState("disk", round + i));
         }
@@ -60,8 +58,7 @@ class ClusterEventsTest {
   }
 
   private static int deploy(Vertx node) {
-    node.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(RestFixture.ANY_PORT))
-        .await();
+    node.deployVerticle(TestVerticles.rest(new JsonObject())).await();
     return requireNonNull(HttpServerRegistry.of(node).ports().get("rest"));
   }
 

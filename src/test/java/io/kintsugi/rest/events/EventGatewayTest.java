@@ -25,7 +25,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.rest.RestTestClient;
-import io.kintsugi.rest.RestVerticle;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -74,7 +74,7 @@ class EventGatewayTest {
   private static final String TOKEN = "reader";
 
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private final WebSocketClient webSockets =
       vertx.createWebSocketClient(new WebSocketClientOptions().setMaxMessageSize(1 << 20));
   private final Map<String, Principal> tokens = new ConcurrentHashMap<>();
@@ -99,10 +99,10 @@ class EventGatewayTest {
   }
 
   private int deploy(JsonObject events, int instances) {
-    var config = JsonObject.of("hosts", JsonArray.of("127.0.0.1"), "port", 0, "events", events);
+    var config = JsonObject.of("trustsLoopback", false, "events", events);
     vertx
         .deployVerticle(
-            RestVerticle.class, new DeploymentOptions().setConfig(config).setInstances(instances))
+            () -> TestVerticles.rest(config), new DeploymentOptions().setInstances(instances))
         .await();
     return requireNonNull(HttpServerRegistry.of(vertx).ports().get("rest"));
   }

@@ -31,9 +31,11 @@ import io.kintsugi.proto.AdminProto;
 import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.openapi.OpenApiDocument;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpServerRegistry;
+import io.kintsugi.web.auth.ApiSettings;
+import io.kintsugi.web.connection.ListenerShare;
 import io.kintsugi.web.connection.RawHttpClient;
-import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -66,7 +68,7 @@ class GrpcVerticleTest {
   private static final String SCAN = "{\"id\": \"scan-12345\"}";
 
   private final Vertx vertx = Vertx.vertx();
-  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private final RestBusStubs stubs = new RestBusStubs(bus);
   private final Map<String, Principal> tokens = new ConcurrentHashMap<>();
   private final List<AuditEntry> audit = new CopyOnWriteArrayList<>();
@@ -89,11 +91,16 @@ class GrpcVerticleTest {
           audit.add(entry);
           return Future.succeededFuture(new EmptyResponse());
         });
-    deploy(JsonObject.of("mode", "serve"));
+    deploy(new JsonObject());
   }
 
   private void deploy(JsonObject config) {
-    vertx.deployVerticle(new GrpcVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var settings = new ApiSettings(TestVerticles.listener(ListenerShare.GRPC), false, Map.of());
+    vertx
+        .deployVerticle(
+            new GrpcVerticle()
+                .configure(TestVerticles.PROCESS, TestVerticles.override(settings, config)))
+        .await();
     var port = HttpServerRegistry.of(vertx).ports().get("grpc");
     client = new GrpcTestClient(vertx, requireNonNull(port));
   }
@@ -159,7 +166,7 @@ class GrpcVerticleTest {
 
   @Test
   void developmentModeTrustsLocalProgramsButNotWebPages() {
-    deploy(JsonObject.of("mode", "dev"));
+    deploy(JsonObject.of("trustsLoopback", true));
     assertThat(client.call("StopSystem", "{}", Map.of()).status()).isEqualTo(GrpcStatus.OK);
     assertThat(client.call("StopSystem", "{}", Map.of("origin", "http://evil.example")).status())
         .isEqualTo(GrpcStatus.UNAUTHENTICATED);
@@ -324,7 +331,7 @@ class GrpcVerticleTest {
 
   @Test
   void stalledRequestsAreLimitedAndDoNotLockOutOthers() throws IOException {
-    deploy(JsonObject.of("mode", "serve", "requestMemoryBytes", 300_000));
+    deploy(JsonObject.of("requestMemoryBytes", 300_000));
     int port = requireNonNull(HttpServerRegistry.of(vertx).ports().get("grpc"));
     try (var raw = new RawHttpClient(port).startHttp2(65_535)) {
       for (int i = 0; i < 90; i++) {

@@ -22,12 +22,12 @@ import io.kintsugi.format.Cid;
 import io.kintsugi.rest.RestBusStubs;
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonArray;
-import io.vertx.core.json.JsonObject;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
@@ -245,7 +245,7 @@ class BlockResourceTest extends RestFixture {
     public Future<?> start() {
       reads.set(0);
       writes.set(0);
-      var env = VertxEnvironment.of(vertx, new JsonObject());
+      var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var bus = env.bus();
       bus.handle(CatalogContract.FIND_OBJECT, request -> find(request.key()));
       bus.handle(ObjectContract.GET_OBJECT, request -> read(env, request));

@@ -9,8 +9,8 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.rest.RestFixture;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import org.junit.jupiter.api.Test;
 
 /// Tests the object endpoints against stubbed features.
@@ -18,7 +18,7 @@ class ObjectResourceTest extends RestFixture {
   @Test
   void shardMapOfAFileInATreeNamesTheRightCommand() {
     var missing = KintsugiException.of(FailureCode.NOT_FOUND, "No bucket", FailureReason.BUCKET);
-    VertxEnvironment.of(vertx, new JsonObject())
+    VertxEnvironment.of(vertx, TestVerticles.PROCESS)
         .bus()
         .handle(CatalogContract.FIND_OBJECT, _ -> Future.failedFuture(missing));
     var path = "/api/v1/buckets/photos/shards?key=a.jpg";

@@ -29,6 +29,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -100,7 +101,7 @@ class SystemResourceTest extends RestFixture {
   void reportsSubsystemStatus() {
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Running");
-    assertThat(data.getString("version")).isEqualTo("0.1.0");
+    assertThat(data.getString("version")).isEqualTo(BuildVersion.TEXT);
     assertThat(data.getLong("uptime_seconds")).isPositive();
     assertThat(data.getJsonObject("subsystems").getJsonObject("scanner"))
         .isEqualTo(

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.rest.RestFixture;
 import io.kintsugi.rest.RestTestClient;
-import io.kintsugi.rest.RestVerticle;
-import io.vertx.core.DeploymentOptions;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -23,8 +23,8 @@ class BlockMemoryLimiterTest extends RestFixture {
   @Override
   public void deploy() {
     // The budget fits one block.
-    var config = ANY_PORT.copy().put("blockBudgetBytes", 1L << 20);
-    vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var config = new JsonObject().put("blockBudgetBytes", 1L << 20);
+    vertx.deployVerticle(TestVerticles.rest(config)).await();
     port = announcedPort();
     client = new RestTestClient(port);
   }

@@ -9,9 +9,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -24,7 +24,7 @@ class CommitWatermarkCacheTest {
 
   private final Vertx vertx = Vertx.vertx();
   private final SimulatedTime time =
-      new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
+      new SimulatedTime(VertxEnvironment.of(vertx, TestVerticles.PROCESS));
   private final CommitWatermarkCache watermark = new CommitWatermarkCache(time);
   private final AtomicInteger requestCount = new AtomicInteger();
   private volatile boolean failing;

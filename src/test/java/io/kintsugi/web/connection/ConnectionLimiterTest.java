@@ -16,6 +16,7 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.Deployable;
@@ -23,7 +24,6 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
@@ -85,7 +85,7 @@ class ConnectionLimiterTest {
 
   /// Returns an environment with the test's clock, whose periodic checks run every 10 ms.
   private RuntimeEnvironment environment() {
-    var real = VertxEnvironment.of(vertx, new JsonObject());
+    var real = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
     return (RuntimeEnvironment)
         Proxy.newProxyInstance(
             getClass().getClassLoader(),
@@ -381,7 +381,7 @@ class ConnectionLimiterTest {
     advance(10);
     assertThat(countOpen()).isEqualTo(3);
 
-    VertxEnvironment.of(vertx, new JsonObject())
+    VertxEnvironment.of(vertx, TestVerticles.PROCESS)
         .bus()
         .publish(ObjectContract.MEMORY_CONTENDED, new ObjectContract.MemoryContended("node-1"));
 
@@ -403,7 +403,7 @@ class ConnectionLimiterTest {
     long memoryBytes = 0;
     for (var share : ListenerShare.values()) {
       connections += share.affordableConnections(4_096, new MemoryBudgets(1L << 30));
-      memoryBytes += share.requestMemoryBytes();
+      memoryBytes += TestVerticles.listener(share).requestMemoryBytes();
     }
     assertThat(connections).isEqualTo(2_048);
     assertThat(memoryBytes).isLessThanOrEqualTo(MemoryBudgets.PROCESS.requestHeadBytes());

@@ -9,6 +9,7 @@ import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.core.AcceptHookTransport;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.TestVerticles;
 import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpServerRegistry;
 import io.kintsugi.web.HttpServerRegistry.TlsEngine;
@@ -24,7 +25,6 @@ import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
-import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -99,7 +99,7 @@ class TlsFloodTest {
               new HttpListeners(
                   vertx, options, List.of("127.0.0.1"), "--port", this::handle, this::handle);
           if (limited) {
-            var env = VertxEnvironment.of(vertx, new JsonObject());
+            var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
             listeners.limitedBy(ConnectionLimiter.monitored(env, options.getHttp1Config(), limits));
           }
           return listeners.listen("test", 0);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 
 /// Tests how a node waits for its verticles to deploy.
 @Timeout(30)
-class KintsugiNodeTest {
+class VerticleDeployerTest {
   /// Simulates a long schema migration.
   @Test
   void waitsForSlowDeployment() throws Exception {
@@ -19,7 +19,8 @@ class KintsugiNodeTest {
     try (var executor = Executors.newSingleThreadExecutor()) {
       var id =
           executor.submit(() ->
-              KintsugiNode.awaitDeployment("catalog", deploying.future(), Duration.ofMillis(5)));
+              VerticleDeployer.awaitDeployment(
+                  "catalog", deploying.future(), Duration.ofMillis(5)));
       deploying.future().timeout(50, TimeUnit.MILLISECONDS).otherwiseEmpty().await();
       assertThat(id.isDone()).isFalse();
       deploying.complete("served");
