@@ -31,6 +31,7 @@
     <test.reports>maven</test.reports>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
+    <coverage.agent/>
     <jvm.flags>@bin/compiler.options --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
     <!-- Less CPU time for garbage collection and JIT compilation; see the directives file.
          Tests that measure the heap need a full collection to leave no dead objects. -->
@@ -182,7 +183,7 @@
         <configuration>
           <forkCount>${test.forks}</forkCount>
           <reportsDirectory>${project.build.directory}/test-reports/${test.reports}</reportsDirectory>
-          <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true</argLine>
+          <argLine>${jvm.flags} ${test.jvm.flags} ${coverage.agent} -Dkintsugi.bus.json=true</argLine>
           <includes><include>**/*Test.java</include><include>**/*Properties.java</include><include>**/*Simulation.java</include></includes>
         </configuration>
       </plugin>
@@ -194,7 +195,7 @@
           <excludedGroups>${it.excluded}</excludedGroups>
           <reportsDirectory>${project.build.directory}/test-reports/${test.reports}</reportsDirectory>
           <summaryFile>${project.build.directory}/test-reports/${test.reports}/failsafe-summary.xml</summaryFile>
-          <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
+          <argLine>${jvm.flags} ${test.jvm.flags} ${coverage.agent} -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
         </configuration>
         <executions><execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution></executions>
@@ -302,6 +303,27 @@
       <id>long</id>
       <activation><property><name>kintsugi.long</name><value>true</value></property></activation>
       <properties><it.excluded/></properties>
+    </profile>
+    <!-- Measures the line coverage of the test JVMs and their nodes; see CONTRIBUTING.md. -->
+    <profile>
+      <id>coverage</id>
+      <activation><property><name>coverage</name></property></activation>
+      <properties>
+        <jacoco.version>0.8.16</jacoco.version>
+        <coverage.agent>-javaagent:${project.build.directory}/jacoco-agent.jar=destfile=${project.build.directory}/jacoco.exec,includes=io.kintsugi.*</coverage.agent>
+      </properties>
+      <build><plugins>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId>
+          <executions><execution><id>coverage-agent</id><phase>generate-test-resources</phase><goals><goal>copy</goal></goals>
+            <configuration><artifactItems><artifactItem><groupId>org.jacoco</groupId><artifactId>org.jacoco.agent</artifactId><version>${jacoco.version}</version><classifier>runtime</classifier><destFileName>jacoco-agent.jar</destFileName></artifactItem></artifactItems>
+              <outputDirectory>${project.build.directory}</outputDirectory></configuration></execution></executions>
+        </plugin>
+        <plugin>
+          <groupId>org.jacoco</groupId><artifactId>jacoco-maven-plugin</artifactId><version>${jacoco.version}</version>
+          <configuration><excludes><exclude>io/kintsugi/proto/**</exclude></excludes></configuration>
+        </plugin>
+      </plugins></build>
     </profile>
     <!-- Benchmarks: bin/bench. -->
     <profile>

@@ -39,9 +39,11 @@ import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Enforces package boundaries and source conventions (F1, F13).
+@Tag("slow")
 class ArchitectureTest {
   private static final String BASE = "io.kintsugi";
   private static final List<String> FEATURES =

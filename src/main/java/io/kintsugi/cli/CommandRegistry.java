@@ -114,11 +114,19 @@ final class CommandRegistry {
   static List<Class<?>> commandsFor(List<String> args) {
     var named = new ArrayList<Class<?>>();
     for (var command : COMMANDS) {
-      if (args.contains(command.getAnnotation(Command.class).name())) {
+      if (args.contains(nameOf(command))) {
         named.add(command);
       }
     }
-    boolean help = args.contains("--help") || args.contains("-h") || args.contains("help");
-    return named.isEmpty() || help ? COMMANDS : named;
+    var beforeCommand =
+        args.stream().takeWhile(arg -> named.stream().noneMatch(c -> nameOf(c).equals(arg)));
+    boolean overview =
+        beforeCommand.anyMatch(arg -> arg.equals("--help") || arg.equals("-h"))
+            || named.equals(List.of(HelpCommand.class));
+    return named.isEmpty() || overview ? COMMANDS : named;
+  }
+
+  private static String nameOf(Class<?> command) {
+    return command.getAnnotation(Command.class).name();
   }
 }

@@ -87,12 +87,10 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the access verticle alone, through its contract and with a real database (E7).
-@Tag("smoke")
 class AccessVerticleIT {
   private static final String CONFIGURED_TOKEN = "configured-admin-token";
   private static final Instant FAR_EXPIRY = Instant.parse("2999-06-01T00:00:00Z");

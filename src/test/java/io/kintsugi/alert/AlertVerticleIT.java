@@ -66,14 +66,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Deploys the alert verticle alone, with PostgreSQL, fake metrics and real receivers (D1, D2, D7).
 @Timeout(180)
-@Tag("smoke")
 class AlertVerticleIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final String TRUST_STORE = "javax.net.ssl.trustStore";

@@ -52,6 +52,7 @@ import org.apache.commons.compress.compressors.snappy.SnappyCompressorOutputStre
 import org.duckdb.DuckDBConnection;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -347,6 +348,7 @@ class AnalyticsControlVerticleTest {
   }
 
   @Test
+  @Tag("slow")
   void randomQueriesMatchPlainSql() throws SQLException {
     var random = new Random(1);
     try (var reference = (DuckDBConnection) DriverManager.getConnection("jdbc:duckdb:");

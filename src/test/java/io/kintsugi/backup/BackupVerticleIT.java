@@ -41,12 +41,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the backup verticle alone, through its contract and with a real database (F11).
-@Tag("smoke")
 class BackupVerticleIT {
   private static final long HOUR_MILLIS = 3_600_000;
   private static final String USERS =

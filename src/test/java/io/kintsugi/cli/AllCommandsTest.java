@@ -18,12 +18,14 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 
 /// Runs every command with `--json` against a stub node (F8).
+@Tag("slow")
 class AllCommandsTest {
   /// These need FUSE or disks, or start a node. Their integration tests cover them.
   private static final Set<String> NOT_RUN = Set.of("mount", "unmount", "extract", "demo");

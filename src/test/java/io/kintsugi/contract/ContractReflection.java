@@ -2,16 +2,16 @@ package io.kintsugi.contract;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
+import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,16 +20,24 @@ import java.util.Random;
 
 /// Enumerates the bus contracts and generates random messages for them.
 public final class ContractReflection {
-  static final List<Class<?>> TYPES =
-      new ClassFileImporter()
-              .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-              .importPackages("io.kintsugi.contract")
-              .stream()
-              .<Class<?>>map(JavaClass::reflect)
-              .sorted(java.util.Comparator.comparing(Class::getName))
-              .toList();
+  static final List<Class<?>> TYPES = loadTypes();
 
   private ContractReflection() {}
+
+  private static List<Class<?>> loadTypes() {
+    var root = Path.of("target/classes");
+    var directory = root.resolve(ContractReflection.class.getPackageName().replace('.', '/'));
+    try (var files = Files.walk(directory)) {
+      var types = new ArrayList<Class<?>>();
+      for (var file : files.filter(Files::isRegularFile).sorted().toList()) {
+        var name = root.relativize(file).toString().replaceFirst("\\.class$", "");
+        types.add(Class.forName(name.replace('/', '.')));
+      }
+      return List.copyOf(types);
+    } catch (IOException | ClassNotFoundException e) {
+      throw new LinkageError("Cannot load the classes in " + directory, e);
+    }
+  }
 
   /// Returns the constants that declare methods and topics.
   public static List<Field> addressFields() {

@@ -67,7 +67,6 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 @ExtendWith(NodeLogs.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Tag("smoke")
 class AccessControlIT {
   private static final byte[] CONTENT = "content".getBytes(UTF_8);
   private static final String LOOPBACK = "127.0.0.1";
@@ -175,6 +174,7 @@ class AccessControlIT {
   }
 
   @Test
+  @Tag("smoke")
   void everyRouteRejectsMissingExpiredRevokedAndInsufficientTokens() {
     var expired = createToken(JsonObject.of("expires_in", "1s"));
     var revoked = createToken(new JsonObject());
@@ -625,6 +625,7 @@ class AccessControlIT {
   }
 
   @Test
+  @Tag("smoke")
   void policiesOfUsersAndGroupsHoldOverS3AndRest(@TempDir Path temp) throws Exception {
     cli("users", "add", "gina");
     var secretFile = Files.writeString(temp.resolve("secret"), "eight+/8\n");

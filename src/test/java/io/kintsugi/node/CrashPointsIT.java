@@ -31,8 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 /// must persist, unacknowledged ones must be atomic, a deep scan must be clean and no file may
 /// leak.
 ///
-/// Runs a seeded sample by default. Use `-Dkintsugi.points=all` for every case, `2/6` for every
-/// sixth starting with the second, or a pattern such as `HEAL_FILE@move`.
+/// Runs a seeded sample of `-Dkintsugi.crashes` cases. Use `-Dkintsugi.points=all` for every case,
+/// `2/6` for every sixth starting with the second, or a pattern such as `HEAL_FILE@move`.
 @ExtendWith(NodeLogs.class)
 @Tag("smoke")
 class CrashPointsIT {
@@ -40,7 +40,7 @@ class CrashPointsIT {
   private static final boolean ALL = !POINTS.equals("some");
   private static final Pattern PART = Pattern.compile("([1-9]\\d*)/([1-9]\\d*)");
   private static final long SEED = Long.getLong("kintsugi.seed", 258_373);
-  private static final int SAMPLE_SIZE = Boolean.getBoolean("kintsugi.long") ? 5 : 2;
+  private static final int SAMPLE_SIZE = Integer.getInteger("kintsugi.crashes", 2);
   private static final int MAX_STARTUP_HITS = 8;
   private static final int SIGKILL_EXIT_CODE = 128 + 9;
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -104,8 +104,8 @@ class CrashPointsIT {
     var others =
         onePerWorkload.stream()
             .filter(crashCase -> !crashCase.workload().usesGc())
-            .limit(SAMPLE_SIZE - 1);
-    return Stream.concat(others, Stream.of(gcCase)).toList();
+            .limit(Math.max(1, SAMPLE_SIZE - 1));
+    return Stream.concat(others, Stream.of(gcCase)).limit(SAMPLE_SIZE).toList();
   }
 
   private void runRound(RunningNode node, CrashCase crashCase, int round, ExpectedObjects expected)

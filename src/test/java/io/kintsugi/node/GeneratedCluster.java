@@ -168,10 +168,11 @@ final class GeneratedCluster {
     Files.writeString(
         config.resolve("kintsugi.env"),
         """
-        JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1
+        JDK_JAVA_OPTIONS="%s"
         KINTSUGI_HEAP=768m
         KINTSUGI_VERTICLES=/etc/kintsugi/verticles.json
-        """);
+        """
+            .formatted(RunningNode.FAST_LAUNCHER_OPTIONS));
   }
 
   /// Accepts the blank disks of a reinstalled machine, once its node has reported them.

@@ -27,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Checks the metrics of a running node, and the files in `deploy/monitoring` against them.
 @ExtendWith(NodeLogs.class)
-@Tag("smoke")
 class MonitoringFilesIT {
   private static final Path FILES = Path.of("deploy/monitoring").toAbsolutePath();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -82,6 +81,7 @@ class MonitoringFilesIT {
 
   @Test
   @DisplayName("D3: the snapshot has all groups, and host metrics are exported and documented")
+  @Tag("smoke")
   void reportsAllGroups() throws Exception {
     var snapshot = cli("metrics", "show", "--json");
     assertThat(snapshot.findValuesAsText("state")).hasSize(7).containsOnly("present");
@@ -96,6 +96,7 @@ class MonitoringFilesIT {
 
   @Test
   @DisplayName("D5: health covers the database, storage and SCST")
+  @Tag("smoke")
   void reportsComponentHealth() {
     var components = cli("health", "--json").path("components");
     assertThat(components.at("/database/status").asText()).isEqualTo("healthy");
@@ -105,6 +106,7 @@ class MonitoringFilesIT {
 
   @Test
   @DisplayName("A11: the meters of Vert.x and the S3 histograms are exported")
+  @Tag("smoke")
   void exportsVertxMetersAndS3Histograms() throws Exception {
     var text = scrape();
     assertThat(text)
@@ -167,6 +169,7 @@ class MonitoringFilesIT {
   }
 
   @Test
+  @Tag("smoke")
   void rulesAndDashboardUseExistingMetricsAndLabels() throws Exception {
     var expressions = new ArrayList<>(expressions("rules.yml"));
     expressions.addAll(expressions("grafana-dashboard.json"));

@@ -3,6 +3,7 @@ package io.kintsugi.node;
 import io.kintsugi.sql.TestPostgres;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.management.ManagementFactory;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,11 +15,15 @@ import java.util.stream.Collectors;
 /// Chooses the class path for test nodes: the compiled classes or, with `kintsugi.packed`, the
 /// packaged jar plus an AOT cache for faster startup. The first test JVM creates the cache; others
 /// start without it in the meantime.
+///
+/// If the test JVM measures coverage, nodes get its agent instead of the cache, whose classes
+/// cannot be instrumented.
 final class NodeClassPath {
   private static final boolean USE_PACKAGED_JAR = Boolean.getBoolean("kintsugi.packed");
   private static final Path TARGET = Path.of("target").toAbsolutePath();
   private static final Path JAR = TARGET.resolve("kintsugi.jar");
   private static final Path AOT_CACHE = TARGET.resolve("test-node.aot");
+  private static final String BUCKET = "used";
   private static final int SMALL_BYTES = 10_000;
   private static final int LARGE_BYTES = 2_000_000;
 
@@ -27,6 +32,11 @@ final class NodeClassPath {
   private NodeClassPath() {}
 
   static synchronized List<String> jvmArgs() {
+    for (var option : ManagementFactory.getRuntimeMXBean().getInputArguments()) {
+      if (option.matches("-javaagent:.*jacoco.*")) {
+        return List.of(option, "-cp", System.getProperty("java.class.path"));
+      }
+    }
     if (!USE_PACKAGED_JAR) {
       return List.of("-cp", System.getProperty("java.class.path"));
     }
@@ -40,8 +50,8 @@ final class NodeClassPath {
           : List.of("-cp", packagedClassPath());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
-    } catch (InterruptedException e) {
-      throw new IllegalStateException(e);
+    } catch (Exception e) {
+      throw new IllegalStateException("Cannot create " + AOT_CACHE, e);
     }
   }
 
@@ -56,7 +66,7 @@ final class NodeClassPath {
         && Files.getLastModifiedTime(AOT_CACHE).compareTo(Files.getLastModifiedTime(JAR)) > 0;
   }
 
-  private static void createCache() throws IOException, InterruptedException {
+  private static void createCache() throws Exception {
     try (var channel =
             FileChannel.open(
                 TARGET.resolve("test-node.lock"),
@@ -78,13 +88,27 @@ final class NodeClassPath {
   }
 
   /// Loads the classes that most tests need.
-  private static void runTrainingLoad(RunningNode node) {
+  private static void runTrainingLoad(RunningNode node) throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
-      store.createBucket("used");
+      store.createBucket(BUCKET);
       for (int bytes : new int[] {SMALL_BYTES, LARGE_BYTES}) {
-        store.put("used", "object", NodeS3Client.randomBytes(bytes, bytes));
-        store.get("used", "object");
+        store.put(BUCKET, "object", NodeS3Client.randomBytes(bytes, bytes));
+        store.get(BUCKET, "object");
       }
+      store.put(BUCKET, "deleted", new byte[1]);
+      store.client().listObjectsV2(list -> list.bucket(BUCKET));
+      store.client().deleteObject(delete -> delete.bucket(BUCKET).key("deleted"));
+      var _ = store.find(BUCKET, "deleted");
     }
+    var rest = node.rest();
+    rest.awaitFullRedundancy();
+    Files.delete(new NodeShardFiles(node.data()).shards(BUCKET, "object").getFirst());
+    rest.awaitScan(rest.startScan("Deep"));
+    rest.awaitFullRedundancy();
+    rest.put("/api/v1/buckets/" + BUCKET, "{}");
+    rest.get("/api/v1/origins");
+    rest.get("/admin/catalog");
+    rest.get("/status/health");
+    rest.text("/metrics");
   }
 }

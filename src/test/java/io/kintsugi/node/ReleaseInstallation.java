@@ -93,7 +93,7 @@ final class ReleaseInstallation {
         "HOME",
         directory.toString(),
         "JDK_JAVA_OPTIONS",
-        RunningNode.PRODUCTION ? "" : "-XX:TieredStopAtLevel=1",
+        RunningNode.PRODUCTION ? "" : RunningNode.FAST_LAUNCHER_OPTIONS,
         "KINTSUGI_HEAP",
         "512m",
         "KINTSUGI_NO_BUILD",

@@ -25,7 +25,6 @@ import software.amazon.awssdk.services.s3.model.LifecycleRule;
 
 /// Tests retention through the CLI, the REST API and S3 lifecycle configurations (A8, A13).
 @ExtendWith(NodeLogs.class)
-@Tag("smoke")
 class RetentionIT {
   private static final String POLICY = "/admin/policy/retention";
   private static final byte[] BODY = new byte[100];
@@ -76,6 +75,7 @@ class RetentionIT {
   }
 
   @Test
+  @Tag("smoke")
   void globalRuleExpiresWhatDryRunShowedUnlessBucketHasOwnRules() throws Exception {
     for (var bucket : List.of("plain", "exempt")) {
       store.createBucket(bucket);

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 
 /// Runs a real node as a child process, with free ports and its own data directory.
 ///
-/// For fast startup it uses a template database, and only the C1 compiler without the Vector API
+/// For fast startup it uses a template database, and the options in the resource `node.options`
 /// unless `-Dkintsugi.node=product` is set. [DemoIT] covers an unmodified start from scratch.
 public final class RunningNode implements AutoCloseable, S3Gateway {
   private static final Pattern READY = Pattern.compile("^ready(?: http=(\\S+))?(?: s3=(\\S+))?$");
@@ -36,7 +36,10 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static final int LOG_LINES = 200;
   private static final String LAUNCHER = Path.of("bin/kintsugi").toAbsolutePath().toString();
   private static final List<String> FAST_START_OPTIONS =
-      List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms256m");
+      List.of(
+          "@" + Path.of("src/test/resources/node.options").toAbsolutePath(),
+          "-XX:CompilerDirectivesFile="
+              + Path.of("src/test/resources/jit-directives.json").toAbsolutePath());
   private static final List<String> PRODUCTION_OPTIONS =
       List.of(
           "@" + Path.of("bin/node.options").toAbsolutePath(),
@@ -46,6 +49,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   static final boolean PRODUCTION = "product".equals(System.getProperty("kintsugi.node"));
 
   static final List<String> JVM_OPTIONS = PRODUCTION ? PRODUCTION_OPTIONS : FAST_START_OPTIONS;
+
+  /// The nearest equivalent for nodes that `bin/kintsugi` starts. Without C2 the vector kernels
+  /// never become fast, so a tiny vector size keeps the node from trying each of them.
+  static final String FAST_LAUNCHER_OPTIONS =
+      "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:MaxVectorSize=8";
 
   /// Keeps stopped nodes until the next start, because a failing test closes its nodes before their
   /// logs are printed.

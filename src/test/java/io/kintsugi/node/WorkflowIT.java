@@ -16,15 +16,13 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// Runs the monitoring and repair workflow of requirement A12 verbatim, in a terminal, against a
 /// node on the default ports.
 @ExtendWith(NodeLogs.class)
-@Tag("smoke")
 class WorkflowIT {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern STEP =
@@ -68,11 +66,20 @@ class WorkflowIT {
     node.close();
   }
 
-  @ParameterizedTest
-  @CsvSource({"ipv4, 5", "ipv6, 5"})
-  void specifiedWorkflowRunsVerbatim(String family, int watchSeconds) throws Exception {
+  @Test
+  @Tag("smoke")
+  void specifiedWorkflowRunsVerbatim() throws Exception {
+    assertWorkflowRuns("ipv4");
+  }
+
+  @Test
+  void specifiedWorkflowRunsOverIpv6() throws Exception {
+    assertWorkflowRuns("ipv6");
+  }
+
+  private void assertWorkflowRuns(String family) throws Exception {
     breakOneDataShard();
-    var steps = run(family, watchSeconds);
+    var steps = run(family);
     assertSystemStarted(
         json(outputOf(steps, "curl -X POST http://localhost:9000/admin/system/start")));
     var scanId = steps.getLast().scanId();
@@ -105,14 +112,14 @@ class WorkflowIT {
     Files.delete(shards.get(2));
   }
 
-  private List<Step> run(String family, int watchSeconds) throws Exception {
+  private List<Step> run(String family) throws Exception {
     Files.writeString(workDir.resolve(".curlrc"), family + "\n");
     var script = resource("workflow.sh");
     var printed =
         new CommandRunner(workDir)
             .withEnv("BASH_ENV", resource("terminal.sh").toString())
             .withEnv("CURL_HOME", workDir.toString())
-            .withEnv("WATCH_SECONDS", Integer.toString(watchSeconds))
+            .withEnv("WATCH_SECONDS", "5")
             .withEnv("TERM", "xterm")
             .withEnv("SHELL", "/bin/sh")
             .runChecked(
@@ -268,7 +275,8 @@ class WorkflowIT {
   }
 
   /// Checks the complete responses, of which the script extracts only one field.
-  @org.junit.jupiter.api.Test
+  @Test
+  @Tag("smoke")
   void fullResponsesMatchSpecification() throws Exception {
     breakOneDataShard();
     var scan =

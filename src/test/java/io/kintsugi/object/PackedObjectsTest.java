@@ -16,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -128,6 +129,7 @@ class PackedObjectsTest extends ObjectTestBase {
   }
 
   @Test
+  @Tag("slow")
   void limitsBatchToFourMebibytes() throws Exception {
     redeploy(DataPathConfig.DEFAULT);
     fixture.origins.forEach(origin -> origin.flushMillis = 50);

@@ -19,6 +19,9 @@ public final class TestPostgres {
   /// Unpacked once per checkout and shared by all test JVMs.
   public static final Path BINARIES = Path.of("target", "postgres").toAbsolutePath();
 
+  /// Enough for the databases of all tests.
+  private static final long MIN_FREE_MEMORY_BYTES = 7L << 30;
+
   private static final AtomicInteger COUNT = new AtomicInteger();
 
   private TestPostgres() {}
@@ -65,12 +68,7 @@ public final class TestPostgres {
   private static PgConnectionConfig createDatabase(String template) {
     var server = SharedServer.SERVER.address();
     var name = "test_" + COUNT.incrementAndGet();
-    try (var connection = server.connect();
-        var statement = connection.createStatement()) {
-      statement.execute("CREATE DATABASE " + name + " TEMPLATE " + template);
-    } catch (SQLException failure) {
-      throw new IllegalStateException(failure);
-    }
+    execute(server, "CREATE DATABASE " + name + " TEMPLATE " + template);
     return server.withDatabase(name);
   }
 
@@ -113,13 +111,36 @@ public final class TestPostgres {
     }
   }
 
+  /// By default every connection costs its client 4,096 rounds of PBKDF2, which add up to a second
+  /// in the start of a node.
+  private static EmbeddedPgServer startWithCheapLogin(Path data) {
+    var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
+    var address = server.address();
+    execute(
+        address,
+        "SET scram_iterations = 1",
+        "ALTER ROLE %s PASSWORD '%s'".formatted(address.user(), address.password()));
+    return server;
+  }
+
+  private static void execute(PgConnectionConfig address, String... statements) {
+    try (var connection = address.connect();
+        var statement = connection.createStatement()) {
+      for (var sql : statements) {
+        statement.execute(sql);
+      }
+    } catch (SQLException failure) {
+      throw new IllegalStateException(failure);
+    }
+  }
+
   private static final class Template {
     static final Path DATA = create();
 
     private static Path create() {
       try {
         var data = Files.createTempDirectory("kintsugi-template-");
-        var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
+        var server = startWithCheapLogin(data);
         SchemaMigrator.migrate(server.address());
         server.stop();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(data)));
@@ -153,8 +174,8 @@ public final class TestPostgres {
 
     private static EmbeddedPgServer start() {
       try {
-        var data = Files.createTempDirectory("kintsugi-postgres-");
-        var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
+        var data = Files.createTempDirectory(chooseParentDirectory(), "kintsugi-postgres-");
+        var server = startWithCheapLogin(data);
         disableAutovacuum(server.address());
         Runtime.getRuntime()
             .addShutdownHook(
@@ -168,16 +189,19 @@ public final class TestPostgres {
       }
     }
 
+    /// Prefers memory, because the next checkpoint flushes the hundreds of files of each new
+    /// database one by one.
+    private static Path chooseParentDirectory() {
+      var memory = Path.of("/dev/shm");
+      return memory.toFile().getUsableSpace() >= MIN_FREE_MEMORY_BYTES
+          ? memory
+          : Path.of(System.getProperty("java.io.tmpdir"));
+    }
+
     /// A transaction in one database is visible in the snapshots of all others, so background
     /// activity would disturb tests.
     private static void disableAutovacuum(PgConnectionConfig address) {
-      try (var connection = address.connect();
-          var statement = connection.createStatement()) {
-        statement.execute("ALTER SYSTEM SET autovacuum = off");
-        statement.execute("SELECT pg_reload_conf()");
-      } catch (SQLException failure) {
-        throw new IllegalStateException(failure);
-      }
+      execute(address, "ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()");
     }
   }
 }

@@ -15,10 +15,12 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Exports and restores user metrics while roll-ups change their resolution (F11).
+@Tag("slow")
 class UserMetricExportTest {
   @TempDir private Path directory;
   private SampleDatabase source;

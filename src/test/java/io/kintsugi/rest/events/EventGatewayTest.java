@@ -57,6 +57,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -289,6 +290,7 @@ class EventGatewayTest {
 
   @ParameterizedTest
   @ValueSource(strings = {WEBSOCKET, SOCKJS})
+  @Tag("slow")
   void slowClientIsDroppedWithoutAffectingOthers(String path) throws Exception {
     var slow = connect(options(path, TOKEN)).subscribe();
     var fast = connect(options(path, TOKEN)).subscribe();
