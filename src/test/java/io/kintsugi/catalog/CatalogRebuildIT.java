@@ -111,11 +111,12 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /// Tests that replaying a catalog's changes reproduces it row by row (G1).
 class CatalogRebuildIT {
@@ -584,8 +585,12 @@ class CatalogRebuildIT {
     catalog.call(RESTORE_TABLES, new RestoreTables(CatalogJournalContract.NO_EPOCH));
   }
 
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, Boolean.getBoolean("kintsugi.long") ? 3 : 1);
+  }
+
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @MethodSource("seeds")
   @DisplayName("G1: replay from the first change or from a snapshot reproduces every row")
   void replayReproducesAllRows(long seed) throws SQLException {
     // The snapshot of an embedded database includes the search for damage, which must find none.

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Streams 1 GiB to a slow reader with a 256 MiB heap, within one node and between two (F2).
 class ByteStreamMemoryIT {
@@ -16,9 +16,9 @@ class ByteStreamMemoryIT {
   private static final long LIMIT_SECONDS = 120;
 
   @ParameterizedTest
-  @CsvSource({"1073741824, one", "1073741824, two"})
-  void slowReaderDoesNotExhaustHeap(long sizeBytes, String nodes)
-      throws IOException, InterruptedException {
+  @ValueSource(strings = {"one", "two"})
+  void slowReaderDoesNotExhaustHeap(String nodes) throws IOException, InterruptedException {
+    long sizeBytes = Boolean.getBoolean("kintsugi.long") ? 1L << 30 : 512L << 20;
     var java = Path.of(System.getProperty("java.home"), "bin", "java");
     var process =
         new ProcessBuilder(

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ManyCoresIT {
   private static final int CORES = 16;
   private static final int CLIENT_GROUPS = CORES / 2;
-  private static final int ROUNDS = 3;
+  private static final int ROUNDS = Integer.getInteger("kintsugi.rounds", 1);
 
   @Test
   void historiesAreLinearizableOnSixteenEventLoops(@TempDir Path data) throws Exception {

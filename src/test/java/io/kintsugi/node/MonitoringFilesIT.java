@@ -141,9 +141,30 @@ class MonitoringFilesIT {
     assertThat(YAML.readTree(tests.toFile()).findValuesAsText("alertname"))
         .containsAll(YAML.readTree(FILES.resolve("rules.yml").toFile()).findValuesAsText("alert"));
     var promtool = new CommandRunner(temp);
-    promtool.runChecked("promtool", "test", "rules", tests.toString());
+    var command = new ArrayList<>(List.of("promtool", "test", "rules"));
+    for (var test : YAML.readTree(tests.toFile()).required("tests")) {
+      command.add(writeWithOwnRules(test, "test-" + command.size()).toString());
+    }
+    promtool.runChecked(command.toArray(String[]::new));
+    promtool.runChecked("promtool", "check", "rules", FILES.resolve("rules.yml").toString());
     promtool.runChecked(
         "promtool", "check", "config", "--syntax-only", FILES.resolve("prometheus.yml").toString());
+  }
+
+  /// Writes a test and only the rules that it names. Promtool would otherwise evaluate every rule
+  /// in every test, which takes half a minute.
+  private static Path writeWithOwnRules(JsonNode test, String name) throws Exception {
+    var alerts = test.findValuesAsText("alertname");
+    var rules =
+        YAML.readTree(FILES.resolve("rules.yml").toFile()).findParents("alert").stream()
+            .filter(rule -> alerts.contains(rule.path("alert").asText()))
+            .toList();
+    var rulesFile = temp.resolve(name + "-rules.yml").toFile();
+    YAML.writeValue(rulesFile, Map.of("groups", List.of(Map.of("name", name, "rules", rules))));
+    var file = temp.resolve(name + ".yml");
+    YAML.writeValue(
+        file.toFile(), Map.of("rule_files", List.of(rulesFile.getName()), "tests", List.of(test)));
+    return file;
   }
 
   @Test

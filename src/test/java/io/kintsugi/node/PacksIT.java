@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class PacksIT {
   private static final String BUCKET = "small";
-  private static final int OBJECTS = 300;
+  private static final int OBJECTS = Boolean.getBoolean("kintsugi.long") ? 300 : 150;
   private static final int WRITERS = 16;
   private static final int MAX_PACKED_BYTES = 131_072;
   private static final int FLIP_EVERY = 4096;

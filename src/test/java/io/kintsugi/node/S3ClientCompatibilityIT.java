@@ -154,7 +154,7 @@ class S3ClientCompatibilityIT {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("kindsForSlowClients")
   void rcloneCopiesChecksAndLists(BucketKind kind) throws Exception {
     var bucket = bucketName(kind, "rclone-round");
     var tree = createSourceTree();
@@ -361,7 +361,7 @@ class S3ClientCompatibilityIT {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("kindsForSlowClients")
   void boto3TransfersPresignsAndEmptiesBucket(BucketKind kind) throws Exception {
     var script =
         """

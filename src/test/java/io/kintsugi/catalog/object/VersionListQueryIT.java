@@ -25,7 +25,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /// Compares version listings with an in-memory model (F6).
 class VersionListQueryIT {
@@ -47,8 +47,12 @@ class VersionListQueryIT {
     catalog.close();
   }
 
+  static IntStream seeds() {
+    return IntStream.rangeClosed(1, Boolean.getBoolean("kintsugi.long") ? 3 : 1);
+  }
+
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3})
+  @MethodSource("seeds")
   void listingsMatchModelAfterRandomOperations(int seed) {
     var random = new Random(seed);
     var bucket = "model-" + seed;
