@@ -120,9 +120,10 @@ final class CommandRegistry {
     }
     var beforeCommand =
         args.stream().takeWhile(arg -> named.stream().noneMatch(c -> nameOf(c).equals(arg)));
+    int topic = args.indexOf("help") + 1;
     boolean overview =
         beforeCommand.anyMatch(arg -> arg.equals("--help") || arg.equals("-h"))
-            || named.equals(List.of(HelpCommand.class));
+            || (topic > 0 && (topic == args.size() || args.get(topic).startsWith("-")));
     return named.isEmpty() || overview ? COMMANDS : named;
   }
 
