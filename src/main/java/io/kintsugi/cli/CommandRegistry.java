@@ -110,7 +110,7 @@ final class CommandRegistry {
   private CommandRegistry() {}
 
   /// Returns the commands whose name is among `args`. Returns all commands if there is none, for
-  /// spelling suggestions, or if the top-level help may be printed.
+  /// spelling suggestions, or if the help or the completion script may be printed.
   static List<Class<?>> commandsFor(List<String> args) {
     var named = new ArrayList<Class<?>>();
     for (var command : COMMANDS) {

@@ -1,8 +1,5 @@
 package io.kintsugi.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.cli.connection.ConnectionOptions;
-import io.kintsugi.cli.output.TerminalSafePrintStream;
 import io.kintsugi.config.NodeCommands;
 import io.kintsugi.core.BuildVersion;
 import java.io.FileDescriptor;
@@ -19,12 +16,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/// Entry point of the `kintsugi` command: global options, output streams and exit codes.
+/// Entry point of the `kintsugi` command: parses the arguments and runs the subcommand.
 @Command(
     name = "kintsugi",
     sortOptions = false,
@@ -35,64 +30,14 @@ import picocli.CommandLine.UnmatchedArgumentException;
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"},
     footer = "%nRun 'kintsugi help COMMAND [SUBCOMMAND]' for the options of a command.")
-public final class KintsugiCli implements Callable<Integer> {
-  public static final int EXIT_OK = 0;
-  public static final int EXIT_FAILED = 1;
-  static final int EXIT_USAGE = 2;
-  public static final int EXIT_DATA_LOSS = 3;
-
-  private final PrintStream out;
-  private final PrintStream err;
-
+public final class KintsugiCli extends CommandContext implements Callable<Integer> {
   /// Help may be colored, and contains nothing from a server.
   private final PrintStream helpOut;
-
-  private final Map<String, String> environment;
-  private @Nullable AdminApiClient api;
-  private boolean printed;
-
-  @Option(
-      names = "--url",
-      scope = ScopeType.INHERIT,
-      paramLabel = "URL",
-      description = {"REST address of the node (KINTSUGI_URL).", "Default: http://127.0.0.1:9000."})
-  private @Nullable String url;
-
-  @Option(
-      names = "--token-file",
-      scope = ScopeType.INHERIT,
-      paramLabel = "FILE",
-      description =
-          "Reads the API token from a file, or - for standard input (KINTSUGI_TOKEN_FILE,"
-              + " KINTSUGI_TOKEN).")
-  private @Nullable String tokenFile;
-
-  @Option(
-      names = "--ca-file",
-      scope = ScopeType.INHERIT,
-      paramLabel = "FILE",
-      description = "Trusts only the PEM certificates in this file (KINTSUGI_CA_FILE).")
-  private @Nullable String caFile;
-
-  @Option(
-      names = "--profile",
-      scope = ScopeType.INHERIT,
-      paramLabel = "NAME",
-      description = "Uses a saved URL, token and CA (KINTSUGI_PROFILE).")
-  private @Nullable String profile;
-
-  @Option(
-      names = "--json",
-      scope = ScopeType.INHERIT,
-      description = "Prints the node's response as JSON.")
-  private boolean json;
 
   @CommandLine.Spec private @Nullable CommandSpec spec;
 
   private KintsugiCli(PrintStream out, PrintStream err, Map<String, String> environment) {
-    this.environment = environment;
-    this.out = new TerminalSafePrintStream(out);
-    this.err = new TerminalSafePrintStream(err);
+    super(out, err, environment);
     helpOut = out;
   }
 
@@ -112,10 +57,7 @@ public final class KintsugiCli implements Callable<Integer> {
     try {
       return cli.commandLine(CommandRegistry.commandsFor(List.of(args))).execute(args);
     } finally {
-      // The JVM delays its exit by 300 ms while the client's selector thread is running.
-      if (cli.api != null) {
-        cli.api.close();
-      }
+      cli.closeClient();
     }
   }
 
@@ -128,7 +70,7 @@ public final class KintsugiCli implements Callable<Integer> {
     var commandLine = new CommandLine(this);
     commands.forEach(commandLine::addSubcommand);
     commandLine.setOut(new PrintWriter(helpOut, true, StandardCharsets.UTF_8));
-    commandLine.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
+    commandLine.setErr(new PrintWriter(err(), true, StandardCharsets.UTF_8));
     commandLine.setCaseInsensitiveEnumValuesAllowed(true);
     // An object key may start with "@".
     commandLine.setExpandAtFiles(false);
@@ -148,67 +90,16 @@ public final class KintsugiCli implements Callable<Integer> {
   /// Points to the help instead of printing it, which would scroll the error out of view.
   private int reportUsageError(ParameterException failure) {
     var command = failure.getCommandLine();
-    err.println("kintsugi: " + failure.getMessage());
-    boolean suggested = UnmatchedArgumentException.printSuggestions(failure, err);
+    err().println("kintsugi: " + failure.getMessage());
+    boolean suggested = UnmatchedArgumentException.printSuggestions(failure, err());
     if (!suggested && command.getParent() != null) {
-      err.print(
-          new Help(command.getCommandSpec(), Help.defaultColorScheme(Help.Ansi.OFF)).commandList());
+      err()
+          .print(
+              new Help(command.getCommandSpec(), Help.defaultColorScheme(Help.Ansi.OFF))
+                  .commandList());
     }
-    err.println("Run '" + command.getCommandSpec().qualifiedName() + " --help' for usage.");
+    err().println("Run '" + command.getCommandSpec().qualifiedName() + " --help' for usage.");
     return EXIT_USAGE;
-  }
-
-  private int report(Exception failure) {
-    var message = failure.getMessage() == null ? failure.toString() : failure.getMessage();
-    var code = failure instanceof CliException cliFailure ? cliFailure.code() : "FAILED";
-    err.println("kintsugi: " + message);
-    if (json && !printed) {
-      var error = AdminApiClient.object().put("error", true).put("code", code);
-      out.println(error.put("message", message).toPrettyString());
-    }
-    return code.equals("USAGE") ? EXIT_USAGE : EXIT_FAILED;
-  }
-
-  public PrintStream out() {
-    return out;
-  }
-
-  public PrintStream err() {
-    return err;
-  }
-
-  public boolean json() {
-    return json;
-  }
-
-  public Map<String, String> environment() {
-    return environment;
-  }
-
-  public ConnectionOptions connectionOptions() {
-    return new ConnectionOptions(url, tokenFile, caFile, profile);
-  }
-
-  public AdminApiClient api() {
-    if (api == null) {
-      var connection = connectionOptions().resolve(environment);
-      if (connection.exposesToken()) {
-        err.println("kintsugi: warning: sending the token unencrypted to " + connection.url());
-      }
-      api = new AdminApiClient(connection);
-    }
-    return api;
-  }
-
-  /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
-  public int print(JsonNode data, Runnable textPrinter) {
-    printed = true;
-    if (json) {
-      out.println(data.toPrettyString());
-    } else {
-      textPrinter.run();
-    }
-    return EXIT_OK;
   }
 
   @Override

@@ -15,8 +15,8 @@ import picocli.CommandLine.Spec;
 public abstract class Subcommand {
   @Spec private @Nullable CommandSpec spec;
 
-  protected final KintsugiCli root() {
-    return (KintsugiCli) Objects.requireNonNull(spec).root().userObject();
+  protected final CommandContext root() {
+    return (CommandContext) Objects.requireNonNull(spec).root().userObject();
   }
 
   protected final CommandLine rootParser() {

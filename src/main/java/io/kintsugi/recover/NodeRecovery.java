@@ -6,7 +6,7 @@ import static java.util.Objects.requireNonNull;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.kintsugi.KintsugiNode;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.output.RebuildPrinter;
 import io.kintsugi.config.ServeOptions;
 import io.kintsugi.contract.JournalContract;
@@ -97,7 +97,7 @@ final class NodeRecovery {
     } catch (RuntimeException e) {
       // The shutdown hook reports an interruption, whatever it has made fail.
       if (cancelled.future().isComplete()) {
-        return KintsugiCli.EXIT_FAILED;
+        return CommandContext.EXIT_FAILED;
       }
       throw e;
     } finally {
@@ -160,7 +160,7 @@ final class NodeRecovery {
     if (rebuild.dryRun()) {
       printMissingOrigins(findMissingOrigins(bus));
       out.println("Run the command without --dry-run to recover.");
-      return complete ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_DATA_LOSS;
+      return complete ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
     }
     return finish(node, complete);
   }
@@ -274,7 +274,7 @@ final class NodeRecovery {
     }
     out.println("Start the node with:");
     out.println("  " + input.serveCommand());
-    return complete && unreadable == 0 ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_DATA_LOSS;
+    return complete && unreadable == 0 ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
   }
 
   private void printMissingOrigins(Map<String, String> missing) {

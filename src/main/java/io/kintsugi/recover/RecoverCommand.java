@@ -1,6 +1,6 @@
 package io.kintsugi.recover;
 
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.output.TerminalSafePrintStream;
 import io.kintsugi.cluster.StoreGuard;
 import io.kintsugi.config.NodeCommands;
@@ -36,7 +36,7 @@ public final class RecoverCommand {
     try {
       var parsed = parser.parseArgs(args);
       if (CommandLine.printHelpIfRequested(parsed)) {
-        return KintsugiCli.EXIT_OK;
+        return CommandContext.EXIT_OK;
       }
       RecoverOptions options = parser.getCommand();
       var config = options.resolve(env);
@@ -47,7 +47,7 @@ public final class RecoverCommand {
       return new NodeRecovery(input, new TerminalSafePrintStream(out), safeErr).run();
     } catch (RuntimeException e) {
       ("kintsugi: " + e.getMessage()).lines().forEach(safeErr::println);
-      return e instanceof CommandLine.ParameterException ? EXIT_USAGE : KintsugiCli.EXIT_FAILED;
+      return e instanceof CommandLine.ParameterException ? EXIT_USAGE : CommandContext.EXIT_FAILED;
     }
   }
 

@@ -1,7 +1,6 @@
 package io.kintsugi.cli.command;
 
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.config.NodeCommands;
 import java.util.concurrent.Callable;
@@ -21,7 +20,7 @@ import picocli.CommandLine.Model.CommandSpec;
 public final class CompletionCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
-    var script = AutoComplete.bash("kintsugi", withNodeCommands(KintsugiCli.allCommands()));
+    var script = AutoComplete.bash("kintsugi", withNodeCommands(rootParser()));
     return printMessage(AdminApiClient.object().put("script", script), script);
   }
 

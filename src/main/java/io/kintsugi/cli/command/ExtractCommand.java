@@ -2,7 +2,7 @@ package io.kintsugi.cli.command;
 
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.UnitFormat;
@@ -112,11 +112,11 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     }
     printSummary(summary, key != null);
     if (summary.dataMissing() > 0) {
-      return KintsugiCli.EXIT_DATA_LOSS;
+      return CommandContext.EXIT_DATA_LOSS;
     }
     return summary.notRestored() == 0 && summary.journalProblems().isEmpty()
-        ? KintsugiCli.EXIT_OK
-        : KintsugiCli.EXIT_FAILED;
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
   }
 
   private ExtractSummary extract(

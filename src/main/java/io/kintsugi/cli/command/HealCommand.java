@@ -2,7 +2,7 @@ package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
@@ -29,9 +29,9 @@ public final class HealCommand extends Subcommand {
 
   private static int exitCode(JsonNode heal) {
     return switch (heal.path("status").asText()) {
-      case "Completed" -> KintsugiCli.EXIT_OK;
-      case "Unrecoverable" -> KintsugiCli.EXIT_DATA_LOSS;
-      default -> KintsugiCli.EXIT_FAILED;
+      case "Completed" -> CommandContext.EXIT_OK;
+      case "Unrecoverable" -> CommandContext.EXIT_DATA_LOSS;
+      default -> CommandContext.EXIT_FAILED;
     };
   }
 

@@ -1,6 +1,6 @@
 package io.kintsugi.cli.command;
 
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.util.concurrent.Callable;
@@ -25,7 +25,7 @@ public final class HealthCommand extends Subcommand implements Callable<Integer>
     data.path("absent").forEach(name -> table.row(name.asText(), "absent", "-"));
     printTable(data, table);
     return status.equals("healthy") || status.equals("degraded")
-        ? KintsugiCli.EXIT_OK
-        : KintsugiCli.EXIT_FAILED;
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
   }
 }

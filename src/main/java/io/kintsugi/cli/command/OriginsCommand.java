@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TaskPoller;
@@ -219,13 +219,15 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     var data = action != null && action.status ? api().get(path) : api().post(path, body);
     if (!watch) {
       printFields(data);
-      return data.hasNonNull("blocked_reason") ? KintsugiCli.EXIT_FAILED : KintsugiCli.EXIT_OK;
+      return data.hasNonNull("blocked_reason")
+          ? CommandContext.EXIT_FAILED
+          : CommandContext.EXIT_OK;
     }
     var end = awaitDrain(path);
     printFields(end);
     return end.path("state").asText().equals("drained")
-        ? KintsugiCli.EXIT_OK
-        : KintsugiCli.EXIT_FAILED;
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
   }
 
   @Command(

@@ -3,7 +3,7 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.RebuildPrinter;
 import java.io.PrintStream;
@@ -72,8 +72,8 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
     var result = view;
     root().print(result, () -> print(out(), result));
     return result.at("/rebuild/phase").asText().equals("done")
-        ? KintsugiCli.EXIT_OK
-        : KintsugiCli.EXIT_FAILED;
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
   }
 
   private void print(PrintStream out, JsonNode view) {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
@@ -31,7 +31,7 @@ public final class ScanCommand extends Subcommand {
 
   /// A scan that could not check every shard counts as failed.
   static int exitCode(JsonNode scan) {
-    return scan.path("complete").asBoolean() ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_FAILED;
+    return scan.path("complete").asBoolean() ? CommandContext.EXIT_OK : CommandContext.EXIT_FAILED;
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Starts a scan.")

@@ -2,7 +2,7 @@ package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.output.TaskPoller;
 import java.io.PrintStream;
 import java.util.function.BiConsumer;
@@ -13,7 +13,7 @@ import java.util.function.ToIntFunction;
 /// @param kind the path segment after `/admin/`
 /// @param exitCode maps a finished task to the process exit code
 record TaskCommandSupport(
-    KintsugiCli root,
+    CommandContext root,
     String kind,
     BiConsumer<PrintStream, JsonNode> printer,
     ToIntFunction<JsonNode> exitCode) {

@@ -3,7 +3,7 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.ProgressBar;
@@ -211,7 +211,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
     }
     var result = data;
     root().print(result, () -> TreeVerificationPrinter.print(out(), result));
-    return watch ? verificationExitCode(result) : KintsugiCli.EXIT_OK;
+    return watch ? verificationExitCode(result) : CommandContext.EXIT_OK;
   }
 
   /// Corruption is a failure even if it is already repaired, so that the result does not depend on
@@ -219,12 +219,12 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   private static int verificationExitCode(JsonNode status) {
     var corrupt = status.path("corrupt");
     if (corrupt.findValuesAsText("status").contains("unrecoverable")) {
-      return KintsugiCli.EXIT_DATA_LOSS;
+      return CommandContext.EXIT_DATA_LOSS;
     }
     boolean intact = corrupt.isEmpty() && status.at("/verification/corrupt").asLong() == 0;
     return intact && TreeVerificationPrinter.isComplete(status)
-        ? KintsugiCli.EXIT_OK
-        : KintsugiCli.EXIT_FAILED;
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
   }
 
   @Command(

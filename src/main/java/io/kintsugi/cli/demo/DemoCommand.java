@@ -2,7 +2,7 @@ package io.kintsugi.cli.demo;
 
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.UnitFormat;
 import io.kintsugi.sql.DatabaseSetupException;
@@ -109,7 +109,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
                   Duration.ofSeconds(ui ? pauseSeconds : 0))
               .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
       var result = AdminApiClient.object().put("seed", effectiveSeed).put("objects", files.size());
-      root().print(result.put("data_lost", code == KintsugiCli.EXIT_DATA_LOSS), () -> {});
+      root().print(result.put("data_lost", code == CommandContext.EXIT_DATA_LOSS), () -> {});
       if (ui) {
         keepRunning(node);
       }
@@ -118,7 +118,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
       failed = true;
       err().println("kintsugi: " + e.getMessage());
       err().println("kintsugi: the seed was " + effectiveSeed + ", the log is " + node.log());
-      return KintsugiCli.EXIT_FAILED;
+      return CommandContext.EXIT_FAILED;
     }
   }
 
@@ -159,7 +159,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
         failed = true;
         err().println("kintsugi: " + e.getMessage());
         err().println("kintsugi: the logs and data are in " + directory);
-        return KintsugiCli.EXIT_FAILED;
+        return CommandContext.EXIT_FAILED;
       }
     }
     var result = AdminApiClient.object().put("nodes", count).put("objects", files.size());

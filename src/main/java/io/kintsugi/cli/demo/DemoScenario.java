@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.CliS3Client;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.command.DurabilityCommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TaskPoller;
@@ -83,14 +83,14 @@ final class DemoScenario {
     out.println();
     if (lost.isEmpty()) {
       out.println("All objects were restored byte for byte.");
-      return KintsugiCli.EXIT_OK;
+      return CommandContext.EXIT_OK;
     }
     out.printf(
         "Only the %d objects damaged beyond parity are lost; all others were restored byte for"
             + " byte:%n",
         lost.size());
     lost.forEach(name -> out.println("  " + name));
-    return KintsugiCli.EXIT_DATA_LOSS;
+    return CommandContext.EXIT_DATA_LOSS;
   }
 
   private void store() {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.CliS3Client;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.CommandContext;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.connection.NodeConnection;
 import io.kintsugi.config.ClientConfig;
@@ -246,7 +246,7 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
       if (code != 0) {
         throw new CliException("FAILED", "rclone exited with code " + code);
       }
-      return KintsugiCli.EXIT_OK;
+      return CommandContext.EXIT_OK;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);

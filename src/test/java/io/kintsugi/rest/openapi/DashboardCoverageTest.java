@@ -7,12 +7,15 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /// Compares the REST operations with those that the dashboard calls (F7). The dashboard writes each
@@ -20,6 +23,7 @@ import org.junit.jupiter.api.Test;
 class DashboardCoverageTest {
   private static final Path SCRIPTS = Path.of("src/main/resources/io/kintsugi/dashboard/js");
   private static final Pattern INTERPOLATION = Pattern.compile("\\$\\{[^{}`]*}");
+  private static final Pattern IMPORT = Pattern.compile(" from '(\\.[^']+)';");
   private static final Pattern CALL =
       Pattern.compile(
           "(?:'(GET|POST|PUT|PATCH|DELETE)',\\s*)?(?:url)?[`']"
@@ -52,6 +56,22 @@ class DashboardCoverageTest {
   @Test
   void dashboardCallsOnlyOperationsThatExist() throws IOException {
     assertThat(calls()).isNotEmpty().isSubsetOf(permissionsByOperation().keySet());
+  }
+
+  @Test
+  void scriptsImportEachOtherWithoutCycles() throws IOException {
+    requireNoCycle(SCRIPTS.resolve("main.js"), List.of(), new HashSet<>());
+  }
+
+  private static void requireNoCycle(Path script, List<Path> importers, Set<Path> checked)
+      throws IOException {
+    assertThat(importers).as("the scripts that lead to %s", script).doesNotContain(script);
+    if (checked.add(script)) {
+      var chain = Stream.concat(importers.stream(), Stream.of(script)).toList();
+      for (var match : IMPORT.matcher(Files.readString(script)).results().toList()) {
+        requireNoCycle(script.resolveSibling(match.group(1)).normalize(), chain, checked);
+      }
+    }
   }
 
   /// An operation is administrative if it changes something, or only administrators may call it.

@@ -3,7 +3,7 @@ import { can, request, url, useResource } from '../api.js';
 import { Card, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status } from '../components.js';
 import { changedValues, parseIfEdited } from '../edits.js';
 import * as format from '../format.js';
-import { layoutName } from './overview.js';
+import { countObjects } from '../safety.js';
 
 const AUTO = 'auto';
 const OTHER = 'other';
@@ -25,6 +25,18 @@ const REMOTE_WRITES = [
 ];
 
 const labelOf = (options, key) => options.find(([candidate]) => candidate === key)?.[1] ?? key;
+
+export const layoutName = ({ k, m }) => `${k}+${m}`;
+
+export function Tolerance({ bucket }) {
+  if (!bucket?.objects) return html`<span class="detail">No objects</span>`;
+  const { survives_losses: survives, layout } = bucket;
+  const { unreadable, reduced } = countObjects(bucket);
+  const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
+  return html`
+    <${Status} tone=${tone}>${unreadable ? `${format.count(unreadable)} unreadable` : format.plural(survives, 'loss', 'losses')}<//>
+    <${Detail}>${reduced > 0 && `${format.count(reduced)} degraded`}<//>`;
+}
 
 /** Changes a bucket. The precondition keeps the request from creating one that was deleted. */
 export const updateBucket = (name, change) => request('PUT', url`/api/v1/buckets/${name}`, change, { 'If-Match': '*' });

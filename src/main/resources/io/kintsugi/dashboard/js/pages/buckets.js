@@ -2,10 +2,9 @@ import { html, useState } from '../lib.js';
 import { can, request, session, url, useResource } from '../api.js';
 import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time } from '../components.js';
 import * as format from '../format.js';
-import { LayoutPicker, readLayout } from './bucket-layout.js';
+import { LayoutPicker, Tolerance, layoutName, readLayout } from './bucket-layout.js';
 import { BucketSettings, PublicMark } from './bucket-settings.js';
 import { ObjectBrowser } from './objects.js';
-import { Tolerance, layoutName } from './overview.js';
 import { CreateTreeDialog, NAME_RULE, describeSource } from './trees.js';
 
 const PAGE_SIZE = 50;

@@ -9,6 +9,7 @@ import { Remedy } from '../remedies.js';
 import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
+import { Tolerance, layoutName } from './bucket-layout.js';
 import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
@@ -87,18 +88,6 @@ function OriginSummary({ origins }) {
       <${Detail}><a href="#/origins">Manage origins</a><//>
     <//>`;
 }
-
-export function Tolerance({ bucket }) {
-  if (!bucket?.objects) return html`<span class="detail">No objects</span>`;
-  const { survives_losses: survives, layout } = bucket;
-  const { unreadable, reduced } = countObjects(bucket);
-  const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
-  return html`
-    <${Status} tone=${tone}>${unreadable ? `${format.count(unreadable)} unreadable` : format.plural(survives, 'loss', 'losses')}<//>
-    <${Detail}>${reduced > 0 && `${format.count(reduced)} degraded`}<//>`;
-}
-
-export const layoutName = ({ k, m }) => `${k}+${m}`;
 
 const BUCKET_COLUMNS = [
   ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
